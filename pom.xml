@@ -315,7 +315,8 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.3</version>
         <configuration>
-          <argLine>${jvm.opens} ${jvm.access} -Xshare:auto -Xmx1g</argLine>
+          <!-- As workers run, and Maven (.mvn/jvm.config): on two cores the second compiler costs short runs more than it gives. -->
+          <argLine>${jvm.opens} ${jvm.access} -Xshare:auto -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=160m</argLine>
           <forkCount>${test.jvms}</forkCount>
           <systemPropertyVariables>
             <jqwik.database>target/jqwik-database-${surefire.forkNumber}</jqwik.database>
