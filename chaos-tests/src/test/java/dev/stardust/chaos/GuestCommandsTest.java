@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -89,7 +90,7 @@ class GuestCommandsTest {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("agent.log").toFile())
                 .start();
-        LocalCluster.await("the agent listens", TIMEOUT_MS, () -> Files.exists(socket));
+        LocalCluster.await("the agent listens", TIMEOUT_MS, () -> ListeningSockets.has(socket));
     }
 
     @AfterAll

@@ -219,11 +219,27 @@ class SharedVolumeTest {
             long before = readBytes();
             byte[] content = Disks.readAll(volume);
             System.out.println("read " + (readBytes() - before));
+            System.out.println("segments " + openSegments());
             System.out.println("content " + Arrays.hashCode(content));
             System.out.println("ready 0");
             System.in.read(); // The other one is there now.
             System.out.println("rss " + ofDisk("Rss:"));
             System.out.println("pss " + ofDisk("Pss:"));
+        }
+
+        /** What a process has read from disks does not tell of these alone: its own classes may have left the cache. */
+        private static long openSegments() throws IOException {
+            try (Stream<Path> open = Files.list(Path.of("/proc/self/fd"))) {
+                return open.filter(Reader::isSegment).count();
+            }
+        }
+
+        private static boolean isSegment(Path descriptor) {
+            try {
+                return Files.readSymbolicLink(descriptor).toString().endsWith(".seg");
+            } catch (IOException e) {
+                return false; // Closed meanwhile, which segments are not.
+            }
         }
 
         private static long readBytes() throws IOException {
@@ -278,7 +294,7 @@ class SharedVolumeTest {
                 Child.Talking second = Child.talking(Reader.class, segments, extents.toString(), folder.toString())) {
             for (Child.Talking child : List.of(first, second)) {
                 Map<String, Long> told = told(child, "ready");
-                assertEquals(0, told.get("read"));
+                assertEquals(0, told.get("segments"));
                 assertEquals(Arrays.hashCode(image), told.get("content"));
             }
             first.say("\n");
@@ -290,6 +306,7 @@ class SharedVolumeTest {
         dropSegmentsFromTheCache();
         try (Child.Talking alone = Child.talking(Reader.class, segments, extents.toString(), "-")) {
             Map<String, Long> told = told(alone, "ready");
+            assertTrue(told.get("segments") > 0, told.toString());
             assertTrue(told.get("read") >= dataBytes(), "the cache was not dropped: " + told);
             assertEquals(Arrays.hashCode(image), told.get("content"));
         }

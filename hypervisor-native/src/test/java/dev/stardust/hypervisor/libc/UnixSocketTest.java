@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.libc;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -111,5 +112,22 @@ class UnixSocketTest {
             Libc.C.close(accepted);
             Libc.C.close(server);
         }
+    }
+
+    @Test
+    void aSocketWhoseFileIsThereNeedNotListen() {
+        Path path = dir.resolve("a b");
+        UnixAddress address = UnixAddress.of(path.toString());
+        int fd = Libc.C.socket(UnixAddress.AF_UNIX, 1, 0);
+        try {
+            assertEquals(0, Libc.C.bind(fd, address.address(), address.length()), address::toString);
+            assertTrue(Files.exists(path));
+            assertFalse(ListeningSockets.has(path));
+            assertEquals(0, Libc.C.listen(fd, 1));
+            assertTrue(ListeningSockets.has(path));
+        } finally {
+            Libc.C.close(fd);
+        }
+        assertFalse(ListeningSockets.has(path));
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
@@ -74,7 +75,7 @@ final class AgentServer implements AutoCloseable {
         process = new ProcessBuilder(program.toString(), "--unix", socket.toString())
                 .inheritIO()
                 .start();
-        LocalCluster.await("the agent listens", 20_000, () -> Files.exists(socket));
+        LocalCluster.await("the agent listens", 20_000, () -> ListeningSockets.has(socket));
         SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         channel.connect(UnixDomainSocketAddress.of(socket));
         agent = GuestAgent.connect(channel, "test", 20_000)

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -57,7 +58,7 @@ final class VolumeServingTest {
             args.addAll(List.of(options));
             return CliRun.of(args.toArray(String[]::new));
         });
-        while (!Files.exists(socket) && !serving.isDone()) {
+        while (!ListeningSockets.has(socket) && !serving.isDone()) {
             TimeUnit.MILLISECONDS.sleep(10);
         }
         work.run();
@@ -181,7 +182,7 @@ final class VolumeServingTest {
                 .redirectOutput(dir.resolve("log").toFile())
                 .start();
         try {
-            while (!Files.exists(socket) && process.isAlive()) {
+            while (!ListeningSockets.has(socket) && process.isAlive()) {
                 TimeUnit.MILLISECONDS.sleep(10);
             }
             run("qemu-utils", "qemu-io", "-f", "raw", "-c", "write -P 9 0 4k", url());

@@ -1,5 +1,6 @@
 package dev.stardust.vm.folder;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.network.PidFile;
@@ -106,7 +107,7 @@ public final class HostFolders {
                 .start();
         Files.writeString(vm.resolve(tag + PID), process.pid() + "\n");
         long end = System.nanoTime() + READY_WITHIN_NS;
-        while (!Files.exists(socket)) {
+        while (!ListeningSockets.has(socket)) {
             if (!process.isAlive() || System.nanoTime() > end) {
                 process.destroyForcibly();
                 throw new IOException("folder " + folder + " cannot be given to a guest: "

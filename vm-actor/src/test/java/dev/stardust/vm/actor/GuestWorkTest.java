@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -69,7 +70,7 @@ class GuestWorkTest {
                 .redirectOutput(data.resolve("agent.log").toFile())
                 .start();
         guests = new GuestWork(data, NO_BOOTS, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) + aheadMs.get());
-        GuestAgentsTest.until("the agent listens", () -> Files.exists(socket));
+        GuestAgentsTest.until("the agent listens", () -> ListeningSockets.has(socket));
         guests.agents().runs("web", GuestAgentsTest.spec(null), GuestNetwork.NONE);
     }
 

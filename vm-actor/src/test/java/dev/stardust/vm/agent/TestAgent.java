@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -51,7 +52,7 @@ final class TestAgent implements AutoCloseable {
                 .redirectErrorStream(true);
         Process process = builder.start();
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!Files.exists(socket)) {
+        while (!ListeningSockets.has(socket, process)) {
             if (System.nanoTime() > end || !process.isAlive()) {
                 process.destroyForcibly();
                 throw new IOException("the agent does not listen: " + Files.readString(folder.resolve("agent.log")));

@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -45,7 +46,7 @@ class CloneNetworkTest {
                     .inheritIO()
                     .start();
             try {
-                for (int i = 0; !Files.exists(socket) && i < WAIT_S * 10; i++) {
+                for (int i = 0; !ListeningSockets.has(socket, agent) && i < WAIT_S * 10; i++) {
                     Thread.sleep(100);
                 }
                 SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));

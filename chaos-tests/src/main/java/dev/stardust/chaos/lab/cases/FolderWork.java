@@ -1,5 +1,6 @@
 package dev.stardust.chaos.lab.cases;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.hypervisor.machine.DevicePart;
@@ -52,7 +53,7 @@ final class FolderWork implements DeviceWork {
 
     @Override
     public DevicePart part() {
-        while (!Files.exists(socket)) {
+        while (!ListeningSockets.has(socket)) {
             LabContext.check(program.isAlive(), "virtiofsd has ended");
             sleep();
         }

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio.fs;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -50,7 +51,7 @@ class FolderDeviceTest {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("log").toFile())
                 .start();
-        while (!Files.exists(folder.resolve("sock"))) {
+        while (!ListeningSockets.has(folder.resolve("sock"))) {
             assertTrue(process.isAlive(), () -> log());
             Thread.sleep(5);
         }

@@ -1,0 +1,44 @@
+package dev.stardust.hypervisor.libc;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Tells whether a program listens at a unix socket yet. Its file does not tell: that is there since bind(2), and connections are refused
+ * until listen(2). To connect would use up a server that takes one client only.
+ */
+public final class ListeningSockets {
+    /** Columns of {@code /proc/net/unix}: Num, RefCount, Protocol, Flags, Type, St, Inode, Path. */
+    private static final int FLAGS = 3;
+
+    private static final int PATH = 7;
+    private static final String ACCEPTS = "00010000";
+
+    private ListeningSockets() {}
+
+    /** Whether one that was made in this thread's network namespace listens, bound by just that path. */
+    public static boolean has(Path socket) {
+        return inTable(Path.of("/proc/thread-self/net/unix"), socket);
+    }
+
+    /** The same for the network namespace of another process. */
+    public static boolean has(Path socket, Process process) {
+        return inTable(Path.of("/proc/" + process.pid() + "/net/unix"), socket);
+    }
+
+    private static boolean inTable(Path table, Path socket) {
+        if (!Files.exists(socket)) {
+            return false;
+        }
+        try {
+            return new String(Files.readAllBytes(table), StandardCharsets.UTF_8)
+                    .lines()
+                    .map(line -> line.split(" +", PATH + 1))
+                    .anyMatch(row -> row.length > PATH && row[FLAGS].equals(ACCEPTS) && row[PATH].equals(socket.toString()));
+        } catch (IOException e) {
+            return true; // Where /proc hides the table the file is all there is to go by.
+        }
+    }
+}
