@@ -1,5 +1,6 @@
 package dev.stardust.chunk.offline;
 
+import dev.stardust.chunk.offline.ImageRecord.Origin;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -117,8 +118,9 @@ public final class LocalStore implements AutoCloseable {
         requireNew(name);
         try (WriterLease lease = chunks.lease()) {
             ImportResult result = new ImageImporter(lease, THREADS).importImage(data, digest, progress);
+            Origin origin = Origin.now(data.name(), data instanceof DiskFile file ? file.steps() : List.of());
             catalog.put(new ImageRecord(
-                    name, result.root().toString(), result.sizeBytes(), result.sha256(), ImageRecord.DISK));
+                    name, result.root().toString(), result.sizeBytes(), result.sha256(), ImageRecord.DISK, origin));
             return result;
         }
     }
@@ -149,7 +151,7 @@ public final class LocalStore implements AutoCloseable {
         requireNew(name);
         try (WriterLease lease = chunks.lease()) {
             ImportResult result = TreeImage.store(source, temporary, lease, THREADS);
-            catalog.put(new ImageRecord(name, result.root().toString(), result.sizeBytes(), "", ImageRecord.FILES));
+            catalog.put(new ImageRecord(name, result.root().toString(), result.sizeBytes(), "", ImageRecord.FILES, Origin.now(source.toString(), List.of())));
             return result;
         }
     }
@@ -206,7 +208,7 @@ public final class LocalStore implements AutoCloseable {
         if (!force) {
             requireNew(other);
         }
-        catalog.put(new ImageRecord(other, image.manifest(), image.sizeBytes(), image.sha256(), image.kind()));
+        catalog.put(new ImageRecord(other, image.manifest(), image.sizeBytes(), image.sha256(), image.kind(), image.origin()));
     }
 
     /** Removes an image. The space of what it alone had comes back with the next {@link #collect}. */

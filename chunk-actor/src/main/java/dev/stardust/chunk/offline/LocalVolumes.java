@@ -1,5 +1,7 @@
 package dev.stardust.chunk.offline;
 
+import java.util.HashMap;
+import java.util.Map;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -42,6 +44,15 @@ public final class LocalVolumes {
     /** The names of all, sorted. */
     public List<String> names() throws IOException {
         return files.names();
+    }
+
+    /** The names of those that lie on an image, by the root id of its manifest in hex. */
+    public synchronized Map<String, List<String>> byImage() throws IOException {
+        Map<String, List<String>> users = new HashMap<>();
+        for (String name : names()) {
+            users.computeIfAbsent(bottom(name).hex(), none -> new ArrayList<>()).add(name);
+        }
+        return users;
     }
 
     /** A volume as it is now; it must not be open. */
@@ -165,7 +176,7 @@ public final class LocalVolumes {
                 Manifest manifest = volume.seal(lease, THREADS);
                 ChunkId root = ManifestStore.write(manifest, lease);
                 lease.sync();
-                record = new ImageRecord(image, root.toString(), manifest.sizeBytes(), "", ImageRecord.DISK);
+                record = new ImageRecord(image, root.toString(), manifest.sizeBytes(), "", ImageRecord.DISK, ImageRecord.Origin.now("volume " + name, List.of()));
             }
             images.put(record);
             files.replace(name, record.root(), false, record.sizeBytes());

@@ -37,7 +37,10 @@ final class ImageInspectCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Parameters(paramLabel = "FILE|IMAGE", description = "a local file, or the name of an image of the cluster")
+    @Mixin
+    private ImagePlace place;
+
+    @Parameters(paramLabel = "FILE|IMAGE", description = "a local file, or the name of an image")
     private Path file;
 
     @Spec
@@ -45,7 +48,7 @@ final class ImageInspectCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        if (!Files.exists(file) && file.toString().matches("[a-z0-9-]{1,40}")) {
+        if (place.isStore() || (!Files.exists(file) && file.toString().matches("[a-z0-9-]{1,40}"))) {
             inspectImage(file.toString());
             return 0;
         }
@@ -65,21 +68,24 @@ final class ImageInspectCommand implements Callable<Integer> {
         }
     }
 
-    private void inspectImage(String name) {
-        JsonNode image = node.client().tree(Images.INSPECT, null, "", name);
+    private void inspectImage(String name) throws IOException {
+        JsonNode image = place.isStore() ? place.inspectInStore(name) : node.client().tree(Images.INSPECT, null, "", name);
         output.print(spec.commandLine().getOut(), image, out -> {
             out.printf(
-                    "%s: %s, manifest %s, sha256 %s%n",
+                    "%s: %s, manifest %s%s%n",
                     name,
                     Units.bytes(image.path("sizeBytes").asLong()),
                     image.path("manifest").asText(),
-                    image.path("sha256").asText());
+                    image.path("sha256").asText().replaceFirst("^(?=.)", ", sha256 "));
             BootText.row(out, "made of", Printable.of(image.path("source").asText("")));
             BootText.row(out, "made", image.path("made").asText(""));
             BootText.row(out, "also named", words(image.path("sharing")));
             BootText.row(out, "VMs", words(image.path("vms")));
             BootText.row(out, "bases", words(image.path("bases")));
-            BootText.show(out, image.path("boot"));
+            BootText.row(out, "volumes", words(image.path("volumes")));
+            if (!place.isStore()) {
+                BootText.show(out, image.path("boot"));
+            }
         });
     }
 

@@ -70,6 +70,14 @@ final class ImageNameCommands {
         @Parameters(paramLabel = "IMAGE", description = "the image")
         private String image;
 
+        @Mixin
+        private ImagePlace place;
+
+        @Override
+        JsonNode askHere() throws IOException {
+            return place.isStore() ? place.inspectInStore(image) : null;
+        }
+
         @Override
         JsonNode ask(ApiClient client) {
             return client.tree(Images.INSPECT, null, "", image);
@@ -100,10 +108,13 @@ final class ImageNameCommands {
     @Command(
             name = "prune",
             mixinStandardHelpOptions = true,
-            description = "Removes the images that neither a VM nor a base uses, after it has named them and asked. As"
+            description = "Removes the images that no VM, base or volume uses, after it has named them and asked. As"
                     + " elsewhere it takes -a to remove images that have a name, and here each has one: without -a it only"
                     + " tells which those are.")
     static final class Prune implements Callable<Integer> {
+        @Mixin
+        private ImagePlace place;
+
         @Mixin
         private NodeOptions node;
 
@@ -125,9 +136,8 @@ final class ImageNameCommands {
 
         @Override
         public Integer call() throws IOException {
-            ApiClient client = node.client();
             PrintWriter out = spec.commandLine().getOut();
-            JsonNode unused = client.tree(Images.LIST, null, "unused=true");
+            JsonNode unused = place.unused(node::client);
             if (unused.isEmpty()) {
                 out.println("No image is unused.");
                 out.flush();
@@ -149,11 +159,8 @@ final class ImageNameCommands {
                 System.err.println("Nothing was removed.");
                 return 0;
             }
-            for (JsonNode image : unused) {
-                String name = image.path("name").asText();
-                client.askWith("unused=true", Images.REMOVE, null, name);
-                out.println("removed " + name);
-            }
+            List<String> names = unused.valueStream().map(image -> image.path("name").asText()).toList();
+            place.remove(node::client, names, name -> out.println("removed " + name));
             out.flush();
             return 0;
         }

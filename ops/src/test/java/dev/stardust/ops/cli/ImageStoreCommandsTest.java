@@ -149,4 +149,23 @@ final class ImageStoreCommandsTest {
         assertEquals(CliException.USAGE, ran.code());
         assertTrue(ran.err().contains("--store"), ran.err());
     }
+
+    @Test
+    void anImageTellsWhereItCameFromAndIsPrunedOnceNoVolumeLiesOnIt() {
+        CliRun.good("image", "import", "--store", store, file.toString());
+        CliRun.good("image", "tag", "--store", store, "disk", "twin");
+        CliRun.good("volume", "create", "--store", store, "web", "--image", "disk");
+        String told = CliRun.good("image", "inspect", "--store", store, "twin");
+        assertTrue(told.matches("(?s).*made of +\\S*disk.raw\n.*also named +disk\n.*volumes +web\n"), told);
+        String history = CliRun.good("image", "history", "--store", store, "disk");
+        assertTrue(history.contains("import " + file), history);
+        assertEquals("No image is unused.\n", CliRun.good("image", "prune", "-af", "--store", store));
+
+        CliRun.good("volume", "rm", "--store", store, "web");
+        CliRun.good("image", "prune", "--store", store);
+        assertEquals("disk\ntwin\n", CliRun.good("image", "ls", "-q", "--store", store), "it takes -a");
+        CliRun.good("image", "prune", "-af", "--store", store);
+        assertEquals("", CliRun.good("image", "ls", "-q", "--store", store));
+        assertEquals(CliException.NOT_FOUND, CliRun.of("image", "inspect", "--store", store, "disk").code());
+    }
 }

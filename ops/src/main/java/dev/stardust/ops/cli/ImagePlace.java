@@ -1,0 +1,70 @@
+package dev.stardust.ops.cli;
+
+import java.util.function.Supplier;
+import dev.stardust.chunk.offline.ImageRecord;
+import dev.stardust.chunk.offline.LocalStore;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.util.List;
+import picocli.CommandLine.Option;
+import java.util.Set;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.function.Consumer;
+import dev.stardust.ops.resource.Images;
+import java.nio.file.Path;
+
+/** The images of the cluster, or those of a store that is named: {@code $STARDUST_STORE} alone leaves these commands to the cluster. */
+final class ImagePlace {
+    @Option(names = "--store", paramLabel = "DIR", description = "work on the store in this folder, without any node")
+    private Path store;
+
+    boolean isStore() {
+        return store != null;
+    }
+
+    /** All that the store knows of an image, by the fields that a node tells it in. */
+    JsonNode inspectInStore(String name) throws IOException {
+        try (LocalStore local = StoreOption.openExisting(store)) {
+            ImageRecord image = local.image(name);
+            ObjectNode told = ApiClient.JSON.valueToTree(image);
+            if (told.remove("origin") instanceof ObjectNode origin) {
+                told.setAll(origin);
+            }
+            local.images().stream()
+                    .filter(other -> other.manifest().equals(image.manifest()) && !other.name().equals(name))
+                    .map(ImageRecord::name)
+                    .forEach(told.putArray("sharing")::add);
+            local.volumes().byImage().getOrDefault(image.manifest(), List.of()).forEach(told.putArray("volumes")::add);
+            return told;
+        }
+    }
+
+    /** The disks that nothing is made of. Trees of files are left out: nothing is ever made of them. */
+    JsonNode unused(Supplier<ApiClient> node) throws IOException {
+        if (!isStore()) {
+            return node.get().tree(Images.LIST, null, "unused=true");
+        }
+        try (LocalStore local = StoreOption.openExisting(store)) {
+            Set<String> used = local.volumes().byImage().keySet();
+            return ApiClient.JSON.valueToTree(local.images().stream()
+                    .filter(image -> image.kind().equals(ImageRecord.DISK) && !used.contains(image.manifest()))
+                    .toList());
+        }
+    }
+
+    /** Removes images that were unused, and tells of each. */
+    void remove(Supplier<ApiClient> node, List<String> names, Consumer<String> removed) throws IOException {
+        if (!isStore()) {
+            for (String name : names) {
+                removed.accept(node.get().askWith("unused=true", Images.REMOVE, null, name).name());
+            }
+            return;
+        }
+        try (LocalStore local = StoreOption.openExisting(store)) {
+            for (String name : names) {
+                local.remove(name);
+                removed.accept(name);
+            }
+        }
+    }
+}
