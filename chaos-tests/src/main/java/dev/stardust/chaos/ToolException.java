@@ -7,6 +7,9 @@ public final class ToolException extends RuntimeException {
     /** Exit code of what we did wrong ourselves. */
     public static final int INTERNAL = 1;
 
+    /** Exit code when an option cannot be. */
+    public static final int USAGE = 2;
+
     /** Exit code when something of that name is there already. */
     public static final int CONFLICT = 4;
 

@@ -27,15 +27,14 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = "Hosts of an older version are upgraded one after the other, and their guests run on.")
 final class UpgradeCommand implements Callable<Integer> {
-    private static final String OLDER = "3ffc889";
     private static final int START_MS = 180_000;
     private static final int BEAT_MS = 30_000;
     private static final String LINUX = "linux";
 
     @Option(
             names = "--from",
-            paramLabel = "FOLDER",
-            description = "a built checkout of commit " + OLDER + "; without it one is made, which takes minutes")
+            paramLabel = "FVersion.FIRST",
+            description = "a built checkout of commit " + Version.FIRST + "; without it one is made, which takes minutes")
     private Path from;
 
     private final Map<String, Version> versions = new HashMap<>();
@@ -51,7 +50,7 @@ final class UpgradeCommand implements Callable<Integer> {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-upgrade-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version older = from == null ? Version.build(OLDER, folder.resolve(OLDER)) : Version.in(from);
+            Version older = from == null ? Version.build(Version.FIRST, folder.resolve(Version.FIRST)) : Version.in(from);
             today = Version.today();
             kernel = TestGuest.extract(folder).toString();
             cluster = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));
@@ -59,7 +58,7 @@ final class UpgradeCommand implements Callable<Integer> {
         }
         new Report("soak-upgrade", "Upgrade of a running cluster", "./stardust soak upgrade", System.out)
                 .add(machine)
-                .add("Three nodes of commit " + OLDER
+                .add("Three nodes of commit " + Version.FIRST
                         + " on this machine, with VMs, become nodes of today one after the"
                         + " other. Each time their guests' threads are the same before and after, their clocks go on, and"
                         + " nodes of both versions run, show, move, stop, start and remove each other's VMs.")

@@ -15,25 +15,29 @@ import java.util.List;
  *
  * @param home the folder of its sources, which it is built in
  */
-record Version(Path home, String classPath) {
+public record Version(Path home, String classPath) {
+    /** The oldest commit whose users have a promise. */
+    public static final String FIRST = "3ffc889";
+
     private static final int GIT_S = 120;
     private static final int BUILD_S = 3_600;
     private static final int COMMAND_S = 300;
+    private static final String ARCHIVE = "-XX:SharedArchiveFile=";
     private static final String HOME = "-Dstardust.home=";
 
     /** This one. */
-    static Version today() {
+    public static Version today() {
         return new Version(Installation.home().toAbsolutePath(), Installation.classPath());
     }
 
     /** One that lies there, built. */
-    static Version in(Path folder) throws IOException {
+    public static Version in(Path folder) throws IOException {
         Path classPath = folder.resolve("ops").resolve("target").resolve("classpath");
         return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
     }
 
     /** Builds a commit of this repository in a new folder, which takes minutes. */
-    static Version build(String commit, Path folder) throws IOException {
+    public static Version build(String commit, Path folder) throws IOException {
         External.run(GIT_S, List.of("git", "clone", "-q", Installation.home().toString(), folder.toString()));
         External.run(GIT_S, List.of("git", "-C", folder.toString(), "checkout", "-q", commit));
         External.run(BUILD_S, List.of(folder.resolve("stardust").toString(), "build"));
@@ -41,7 +45,7 @@ record Version(Path home, String classPath) {
     }
 
     /** The command line of a node of today as one of this version. */
-    List<String> node(List<String> today) {
+    public List<String> node(List<String> today) {
         List<String> command = new ArrayList<>();
         for (String word : today) {
             boolean isClassPath =
@@ -50,7 +54,9 @@ record Version(Path home, String classPath) {
                 command.add(classPath);
             } else if (word.startsWith(HOME)) {
                 command.add(HOME + home);
-            } else if (!word.startsWith("-XX:SharedArchiveFile=")) {
+            } else if (word.startsWith(ARCHIVE)) {
+                command.add(archive("node"));
+            } else {
                 command.add(word);
             }
         }
@@ -58,13 +64,18 @@ record Version(Path home, String classPath) {
     }
 
     /** What a command of this version prints that asks this node; it must go well. */
-    String run(Member asked, Path tokenFile, String... words) {
+    public String run(Member asked, Path tokenFile, String... words) {
         List<String> command = new ArrayList<>(List.of("env", "STARDUST_TOKEN_FILE=" + tokenFile));
         command.add("STARDUST_NODE=" + asked.address() + ":" + asked.portBase());
         command.addAll(List.of("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", HOME + home));
+        command.addAll(List.of(archive("cli"), "-Xshare:auto", "-Xlog:cds=off"));
         command.addAll(JvmOptions.ofNative());
         command.addAll(List.of("-cp", classPath, "dev.stardust.ops.cli.Main"));
         command.addAll(List.of(words));
         return External.run(COMMAND_S, command);
+    }
+
+    private String archive(String jvm) {
+        return ARCHIVE + home.resolve("ops/target/archives/" + jvm + ".jsa");
     }
 }

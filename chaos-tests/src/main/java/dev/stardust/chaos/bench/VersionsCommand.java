@@ -1,0 +1,118 @@
+package dev.stardust.chaos.bench;
+
+import java.util.Map;
+import java.util.List;
+import picocli.CommandLine.Option;
+import dev.stardust.chaos.Teardown;
+import picocli.CommandLine.Command;
+import java.util.ArrayList;
+import dev.stardust.chaos.report.MachineDescription;
+import java.util.Locale;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.report.Summary;
+import dev.stardust.chaos.report.Report;
+import java.nio.file.Files;
+import java.util.LinkedHashMap;
+import java.util.concurrent.Callable;
+import java.io.IOException;
+import dev.stardust.chaos.soak.Version;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Path;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+@Command(
+        name = "versions",
+        mixinStandardHelpOptions = true,
+        description = "Start, exec, disk and migration of this version and of an older one, in turns.")
+final class VersionsCommand implements Callable<Integer> {
+    private static final int START_MS = 180_000;
+    private static final String WRITE = "dd if=/dev/zero of=/root/file bs=64k count=1024 oflag=direct conv=notrunc,fsync";
+    private static final String READ = "dd if=/root/file of=/dev/null bs=64k iflag=direct";
+
+    @Option(
+            names = "--from",
+            paramLabel = "FOLDER",
+            description = "a built checkout of the other version; without it commit " + Version.FIRST + " is built")
+    private Path from;
+
+    @Option(names = "--rounds", paramLabel = "N", description = "of each version, after one to warm up (default 7)")
+    private int rounds = 7;
+
+    @Override
+    public Integer call() throws IOException {
+        if (rounds < 1) {
+            throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
+        }
+        Report report = new Report("bench-versions", "Beside an older version", "./stardust bench versions", System.out)
+                .add(MachineDescription.text());
+        try (Teardown teardown = new Teardown()) {
+            Path folder = Files.createTempDirectory("stardust-versions-");
+            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Version other = from == null ? Version.build(Version.FIRST, folder.resolve("built")) : Version.in(from);
+            Side older = new Side(other, teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("a")))));
+            Side today = new Side(Version.today(), teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("b")))));
+            for (int round = 0; round <= rounds; round++) {
+                (round % 2 == 0 ? List.of(older, today) : List.of(today, older)).forEach(Side::round);
+            }
+            report.add("Whole commands, medians of " + rounds + ".").add(table(older, today));
+        }
+        report.write(Report.home());
+        return 0;
+    }
+
+    private static ReportTable table(Side older, Side today) {
+        ReportTable table = new ReportTable("", "older, ms", "this, ms", "this / older");
+        for (String what : today.tookMs.keySet()) {
+            double then = older.medianMs(what);
+            double now = today.medianMs(what);
+            table.row(what, Long.toString(Math.round(then)), Long.toString(Math.round(now)), String.format(Locale.ROOT, "%.2f", now / then));
+        }
+        return table;
+    }
+
+    /** Two nodes of one version, with a Linux VM. */
+    private static final class Side {
+        private final Version version;
+        private final LocalCluster cluster;
+        private final Member first;
+        private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();
+
+        Side(Version version, LocalCluster cluster) throws IOException {
+            this.version = version;
+            this.cluster = cluster;
+            int ports = LocalCluster.freePortBase(2);
+            first = cluster.add("node-1", "127.0.0.1", ports, version::node);
+            cluster.add("node-2", "127.0.0.1", ports + 10, version::node);
+            cluster.form(START_MS);
+            type("image build busybox");
+            type("run -d --name linux --memory 128MiB --host node-1 busybox sleep 1000000");
+        }
+
+        void round() {
+            time("start of a test guest", "run --name small --memory 128MiB --host node-1 --args fill_mib=64");
+            LocalCluster.await("it has filled its memory", START_MS, () -> GuestLog.read(first.serialLog("small")).last().isPresent());
+            time("its migration, 64 MiB filled", "migrate small --to node-2");
+            type("rm --force small");
+            time("`run --rm busybox true`", "run --rm --memory 128MiB --host node-1 busybox true");
+            time("`exec true`", "exec linux true");
+            time("64 MiB written to the disk, direct", "exec linux -- " + WRITE);
+            time("64 MiB read, direct", "exec linux -- " + READ);
+        }
+
+        private void time(String what, String command) {
+            long beganNs = System.nanoTime();
+            type(command);
+            tookMs.computeIfAbsent(what, none -> new ArrayList<>()).add((System.nanoTime() - beganNs) / 1e6);
+        }
+
+        private void type(String command) {
+            version.run(first, cluster.tokenFile(), command.split(" "));
+        }
+
+        double medianMs(String what) {
+            return Summary.of(tookMs.get(what).stream().skip(1).toList()).median();
+        }
+    }
+}
