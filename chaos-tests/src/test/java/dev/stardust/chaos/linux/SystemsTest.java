@@ -1,0 +1,86 @@
+package dev.stardust.chaos.linux;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import java.nio.file.Files;
+import org.junit.jupiter.params.ParameterizedTest;
+import dev.stardust.chunk.manifest.Sha256;
+import java.util.List;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Cli;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import org.junit.jupiter.api.extension.ExtendWith;
+import java.nio.file.Path;
+import org.junit.jupiter.params.provider.CsvSource;
+import java.util.ArrayList;
+import org.junit.jupiter.api.BeforeAll;
+import dev.stardust.ops.build.BuildCache;
+import org.junit.jupiter.api.AfterEach;
+
+/** Ten images of different make, imported and run; {@code src/test/systems/make.sh} makes them. */
+@Tag("soak")
+@Tag("linux-portable")
+@Timeout(1800)
+@ExtendWith(PortableNodes.Pair.class)
+class SystemsTest {
+    private static final Path MAKER = Path.of("src/test/systems/make.sh");
+    private static final int MAKE_S = 1200;
+
+    private static PortableNodes pair;
+
+    @BeforeAll
+    static void nodes(PortableNodes given) {
+        pair = given;
+    }
+
+    @AfterEach
+    void removeGuest() throws Exception {
+        pair.remove("system");
+    }
+
+    private static void bring(String name, String boot) throws Exception {
+        String recipe = Sha256.of(Files.readString(MAKER)).substring(0, 8);
+        Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe)).resolve(name);
+        if (!Files.exists(file)) {
+            Path unfinished = file.resolveSibling(name + ".new");
+            Files.deleteIfExists(unfinished);
+            External.run(MAKE_S, List.of(MAKER.toString(), name, unfinished.toString()));
+            Files.move(unfinished, file);
+        }
+        pair.cli().run("image", "import", boot, "--name", "of-" + name, file.toString()).ok();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"scratch, a program of user 65534", "distroless, nonroot", "musl, a program of user 0", "debian, amd64"})
+    void aContainerRunsItsCommand(String name, String says) throws Exception {
+        bring(name, "--boot");
+        assertEquals(new Cli.Answer(0, says + "\n", ""), pair.run("--rm", "of-" + name));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "busybox-init, test -e /tmp/up",
+        "sysvinit, runlevel | grep 2",
+        "systemd, systemctl is-active multi-user.target",
+        "cloud, grep cloud-init /etc/seeded",
+        "fedora-like, systemctl is-active multi-user.target && test -d /boot/loader",
+        "arch-like, systemctl is-active multi-user.target"
+    })
+    void aSystemComesUpByItsOwnInitAndKeepsWhatItWrote(String name, String isUp) throws Exception {
+        bring(name, "--boot");
+        List<String> words = new ArrayList<>(List.of("-d", "--name", "system", "--memory", "512MiB"));
+        if (name.equals("cloud")) {
+            bring("seed", "--no-boot");
+            words.addAll(List.of("--disk", "of-seed,readonly"));
+        }
+        words.add("of-" + name);
+        pair.run(words.toArray(String[]::new)).ok();
+        pair.shell("system", "echo early >/root/said");
+        pair.shell("system", "until " + isUp + "; do sleep 2; done");
+        assertEquals("system\n", pair.shell("system", "uname -n"));
+        pair.shell("system", "grep 10.0.2.15 /proc/net/fib_trie && grep 10.0.2.3 /etc/resolv.conf");
+        pair.shell("system", "echo late >>/root/said");
+        pair.cli().run("restart", "system").ok();
+        assertEquals("early\nlate\n", pair.shell("system", "cat /root/said"));
+    }
+}
