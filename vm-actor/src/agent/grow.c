@@ -53,8 +53,8 @@ void grow(const char *disk, const char *folder) {
         && fs.f_type == EXT4_SUPER_MAGIC && (fs.f_flags & MS_RDONLY) == 0) {
         uint64_t blocks = bytes / (uint64_t)fs.f_bsize;
         uint64_t end = end_of(device);
-        if (end != 0 && !is_taken(device, end) && ioctl(root, RESIZE_EXT4, &blocks) < 0) {
-            dprintf(2, "stardust-agent: the root stays smaller than its disk: %s\n", strerror(errno));
+        if (end != 0 && end < bytes && !is_taken(device, end) && ioctl(root, RESIZE_EXT4, &blocks) < 0) {
+            dprintf(2, "stardust-agent: the filesystem on %s stays smaller than that: %s\n", disk, strerror(errno));
         }
     }
     if (device >= 0) {

@@ -2,6 +2,7 @@
 #include "volumes.h"
 
 #include "folders.h"
+#include "grow.h"
 #include "poll.h"
 
 #include <dirent.h>
@@ -155,6 +156,7 @@ static const char *mount_disk(const char *serial, const char *path, bool read_on
     }
     if (!read_only) {
         give_owner(path, &covered);
+        grow(disk, path);
     }
     return NULL;
 }

@@ -1,5 +1,10 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.ops.demo.LocalCluster;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -172,6 +177,27 @@ class PortableSnapshotTest {
     }
 
     @Test
+    void aScheduleKeepsItsNewestAndLeavesOthersAndADiffTellsWhatChanged(@TempDir Path folder) throws Exception {
+        String vm = "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: qemu, networks: [{type: nat}],"
+                + " command: [sleep, '1000']%s}]";
+        Path file = Files.writeString(folder.resolve("timed.yaml"), vm.formatted(""));
+        pair.cli().run("deploy", file.toString()).ok();
+        pair.shell("timed", "cd /root; echo one >changed; echo two >gone; echo same >same; touch /tmp/memory");
+        pair.cli().run("snapshot", "create", "timed", "--name", "mine", "--type", "disk", "--quiesce", "--level", "9").ok();
+        Files.writeString(file, vm.formatted(", snapshots: {every: 1s, keepLast: 1, include: disks}"));
+        pair.cli().run("deploy", file.toString()).ok();
+
+        pair.shell("timed", "cd /root; echo ONE >changed; rm gone; mkdir new; test -e /tmp/memory");
+        String diff = pair.cli().run("snapshot", "diff", "mine").ok().out();
+        assertEquals(List.of("C /root/changed  4 B -> 4 B", "D /root/gone  4 B", "A /root/new/"), diff.lines().skip(1).toList(), diff);
+        LocalCluster.await("a later one has taken the first one's place", PortableNodes.LIMIT_MS, () -> {
+            JsonNode all = pair.nodes().client(pair.first()).get("/snapshots");
+            return all.findValuesAsText("name").toString().matches("\\[mine, timed-(?!1])[0-9]+]")
+                    && all.findValuesAsText("memoryMib").equals(List.of("0", "0"));
+        });
+    }
+
+    @Test
     void whatCannotBeIsRefusedInWords() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "one", "busybox", "sleep", "1000")
                 .ok();
@@ -180,6 +206,7 @@ class PortableSnapshotTest {
                 .ok();
         assertRefused(4, "there is a snapshot keep already", "snapshot", "create", "one", "--name", "keep");
         assertRefused(3, "there is no snapshot kep", "snapshot", "restore", "one", "kep");
+        assertRefused(2, "incremental, full or disk", "snapshot", "create", "one", "--type", "half");
         assertRefused(3, "no VM none", "snapshot", "create", "none");
         assertRefused(2, "which has 128 MiB of memory", "run", "--name", "x", "--from", "keep", "--memory", "64M");
         assertRefused(2, "whose networks are nat", "run", "--name", "x", "--from", "keep", "--net", "bridge:br9");

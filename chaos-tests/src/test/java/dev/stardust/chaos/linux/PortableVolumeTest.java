@@ -1,5 +1,11 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chunk.file.Tool;
+import java.nio.file.Files;
+import dev.stardust.chaos.External;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.io.TempDir;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -108,5 +114,42 @@ class PortableVolumeTest {
         assertEquals("synced\n", once("deep:/data:ro", "cat /data/file").ok().out());
         pair.remove("victim");
         pair.cli().run("volume", "rm", "deep").ok();
+    }
+
+    @Test
+    void whatIsInAVolumeIsBroughtInKeptCopiedEnlargedAndTakenBack(@TempDir Path folder) throws Exception {
+        Cli cli = pair.cli();
+        Path tree = Files.createDirectory(folder.resolve("tree"));
+        Files.writeString(tree.resolve("fact"), "imported\n");
+        cli.run("volume", "import", "books", tree.toString(), "--size", "256M").ok();
+        hold("writer", "books:/data", pair.first());
+        assertEquals("imported\n", pair.shell("writer", "cat /data/fact; echo not synced >/data/fact"));
+        assertEquals("books@1\n", cli.run("volume", "snapshot", "books").ok().out());
+        pair.shell("writer", "echo last >/data/fact");
+        cli.run("volume", "reset", "books").refused(4, "in use by VM writer");
+        cli.run("stop", "--time", "1", "writer").ok();
+
+        cli.run("volume", "resize", "books", "128MiB").refused(6, "can only grow");
+        cli.run("volume", "resize", "books", "1GiB").ok();
+        assertEquals(
+                "books is as it was at 1; how it was before is kept as books@2\n",
+                cli.run("volume", "reset", "books", "--to", "1").ok().out());
+        cli.run("start", "writer").ok();
+        assertEquals("not synced\n1\n", pair.shell("writer", "cat /data/fact; df -m /data | awk 'NR == 2 { print ($2 > 900) }'"));
+        pair.remove("writer");
+
+        cli.run("volume", "clone", "books@2", "far", "--host", pair.second().name()).ok();
+        cli.run("volume", "reset", "--forget", "books").ok();
+        cli.run("volume", "rm", "books@1", "books@2").ok();
+        assertEquals("last\n", exportedFact("far", folder));
+        assertEquals("imported\n", exportedFact("books", folder));
+        cli.run("volume", "rm", "books", "far").ok();
+    }
+
+    private static String exportedFact(String volume, Path folder) throws Exception {
+        String file = folder.resolve(volume).toString();
+        pair.cli().run("volume", "export", volume, file).ok();
+        External.run(60, List.of(Tool.ofSystem("e2fsck"), "-fn", file));
+        return External.run(60, List.of(Tool.ofSystem("debugfs"), "-R", "cat /fact", file)).replaceFirst("debugfs .*\n", "");
     }
 }

@@ -1,5 +1,8 @@
 package dev.stardust.chunk.format;
 
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.IdentityHashMap;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.FileNode.Kind;
@@ -29,6 +32,10 @@ public final class ExtFiles {
     private static final int MAX_DEPTH = 1000;
     private static final int MAX_FILES = 20_000_000;
 
+    /** Two lists of stamps within these limits fit a node's memory. */
+    public static final int MOST_STAMPS = 200_000;
+    public static final int MOST_PATH_CHARACTERS = 20_000_000;
+
     /** What debugfs says before it answers a request of a script. */
     private static final Pattern REQUEST = Pattern.compile("debugfs: [a-z_]+ .*<([0-9]+)>.*");
 
@@ -37,18 +44,25 @@ public final class ExtFiles {
             Pattern.compile("/([0-9]{1,10})/([0-7]{1,6})/(-?[0-9]{1,10})/(-?[0-9]{1,10})/([^/]*)/([0-9]{0,18})/");
 
     private static final Pattern TIME = Pattern.compile(" *mtime: 0x([0-9a-f]{8})(?::([0-9a-f]{8}))? .*");
+    private static final Pattern CHANGED = Pattern.compile(" *ctime: 0x([0-9a-f:]{8,17}) .*");
     private static final Pattern DEVICE = Pattern.compile("Device major/minor number: ([0-9]+):([0-9]+) .*");
     private static final Pattern TARGET = Pattern.compile("Fast link dest: \"(.*)\"");
     private static final String XATTRS = "Extended attributes:";
     private static final Pattern XATTR = Pattern.compile(" +([A-Za-z0-9_.:@-]+) \\([0-9]+\\).*");
 
-    private final Path image;
+    /** As debugfs takes it, with options. */
+    private final String image;
+
+    private final int mostFiles;
     private final Path folder;
     private final MergedTree tree = new MergedTree();
     private final Map<Long, FileNode> nodes = new LinkedHashMap<>();
     private final Map<Long, Long> sizes = new LinkedHashMap<>();
+    private int names;
+    private long pathCharacters;
 
-    private ExtFiles(Path image, Path folder) {
+    private ExtFiles(String image, Path folder, int mostFiles) {
+        this.mostFiles = mostFiles;
         this.image = image;
         this.folder = folder;
     }
@@ -60,7 +74,7 @@ public final class ExtFiles {
      * @throws BadArchiveException when there is no such file system in it, or a damaged one
      */
     public static void writeTar(Path image, Path folder, OutputStream to) throws IOException {
-        MergedTree tree = new ExtFiles(image, folder).read();
+        MergedTree tree = new ExtFiles(image.toString(), folder, MAX_FILES).read();
         FileNode root = tree.root();
         // mke2fs gives the root the time at which it was made; without that the same files are the same bytes.
         root.owned(root.mode(), root.uid(), root.gid(), 0);
@@ -69,7 +83,57 @@ public final class ExtFiles {
         }
     }
 
-    private MergedTree read() throws IOException {
+    /**
+     * What tells whether a file was changed.
+     *
+     * @param mark differs once it was written to, replaced, or given to another; what is in a folder does not count for that
+     */
+    public record Stamp(long sizeBytes, String mark) {}
+
+    /**
+     * The stamps of all files, by their paths; that of a folder ends with a slash. No content is read.
+     *
+     * @param image a path without question marks
+     * @param startByte where in it the file system begins
+     * @throws BadArchiveException also when there are more than a node has memory for
+     */
+    public static SortedMap<String, Stamp> stamps(Path image, long startByte, Path folder) throws IOException {
+        ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
+        files.readNames();
+        Map<FileNode, Stamp> stamps = new IdentityHashMap<>();
+        files.askOfEach((inode, line) -> {
+            FileNode node = files.nodes.get(inode);
+            Matcher changed = CHANGED.matcher(line);
+            if (changed.matches()) {
+                String mark = node.isDirectory() ? node.mode() + " " + node.uid() + " " + node.gid() : inode + " " + changed.group(1);
+                stamps.putIfAbsent(node, new Stamp(files.sizes.get(inode), mark));
+            }
+        });
+        SortedMap<String, Stamp> byPath = new TreeMap<>();
+        files.name("/", files.tree.root(), stamps, byPath);
+        return byPath;
+    }
+
+    private void name(String at, FileNode parent, Map<FileNode, Stamp> stamps, Map<String, Stamp> byPath) throws BadArchiveException {
+        for (Map.Entry<String, FileNode.Child> child : parent.children().entrySet()) {
+            FileNode node = child.getValue().node();
+            String path = at + child.getKey() + (node.isDirectory() ? "/" : "");
+            pathCharacters += path.length();
+            if (pathCharacters > MOST_PATH_CHARACTERS) {
+                throw new BadArchiveException("its paths have more than " + MOST_PATH_CHARACTERS + " characters in all");
+            }
+            byPath.put(path, stamps.getOrDefault(node, new Stamp(0, "")));
+            if (node.isDirectory()) {
+                name(path, node, stamps, byPath);
+            }
+        }
+    }
+
+    private void askOfEach(Answer answer) throws IOException {
+        ask(nodes.keySet().stream().map(inode -> "stat <" + inode + ">").toList(), answer);
+    }
+
+    private void readNames() throws IOException {
         nodes.put(ROOT, tree.root());
         List<Long> level = List.of(ROOT);
         for (int depth = 0; !level.isEmpty(); depth++) {
@@ -81,6 +145,10 @@ public final class ExtFiles {
         if (!sizes.containsKey(ROOT)) {
             throw new BadArchiveException("there is no ext2, 3 or 4 in it");
         }
+    }
+
+    private MergedTree read() throws IOException {
+        readNames();
         // mke2fs makes it in every file system, and e2fsck is the only one who needs it.
         FileNode.Child lost = tree.root().children().get("lost+found");
         if (lost != null && lost.node().isDirectory() && lost.node().children().isEmpty()) {
@@ -130,11 +198,11 @@ public final class ExtFiles {
             if (kind == Kind.DIRECTORY) {
                 folders.add(inode);
             }
-            if (nodes.size() > MAX_FILES) {
-                throw new BadArchiveException("it has more than " + MAX_FILES + " files");
-            }
         } else if (kind == Kind.DIRECTORY) {
             throw new BadArchiveException("its file system is damaged: a directory has two names");
+        }
+        if (++names > mostFiles) {
+            throw new BadArchiveException("it has more than " + mostFiles + " files");
         }
         if (name.isEmpty()) {
             throw new BadArchiveException("its file system is damaged: a file has an empty name");
@@ -165,7 +233,7 @@ public final class ExtFiles {
     /** Adds what names do not tell; returns the names of extended attributes. */
     private Map<Long, List<String>> describe() throws IOException {
         Map<Long, List<String>> xattrs = new LinkedHashMap<>();
-        ask(nodes.keySet().stream().map(inode -> "stat <" + inode + ">").toList(), (inode, line) -> {
+        askOfEach((inode, line) -> {
             FileNode node = nodes.get(inode);
             Matcher time = TIME.matcher(line);
             Matcher device = DEVICE.matcher(line);
@@ -272,7 +340,7 @@ public final class ExtFiles {
         Tool.read(
                 Ext4.PACKAGE,
                 "to read the files of an image",
-                List.of(Tool.ofSystem("debugfs"), "-c", "-f", script.toString(), image.toString()),
+                List.of(Tool.ofSystem("debugfs"), "-c", "-f", script.toString(), image),
                 stdout -> {
                     long inode = 0;
                     BufferedReader lines =

@@ -86,6 +86,18 @@ public final class Manifest {
         return sum;
     }
 
+    /** Bytes of its extents that the other has not, or not at the same place. */
+    public long bytesOtherThan(Manifest other) {
+        long bytes = 0;
+        for (int i = 0; i < count(); i++) {
+            int there = other.firstEndingAfter(offset(i));
+            if (there == other.count() || other.offset(there) != offset(i) || !other.id(there).equals(id(i))) {
+                bytes += length(i);
+            }
+        }
+        return bytes;
+    }
+
     @Override
     public boolean equals(Object o) {
         return o instanceof Manifest m

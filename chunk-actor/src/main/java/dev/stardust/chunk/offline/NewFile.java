@@ -8,11 +8,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Files that are made for the user, and are there whole or not at all. */
-final class NewFile {
+public final class NewFile {
     private NewFile() {}
 
     /** Makes a file. @throws FileAlreadyExistsException when it is there */
-    static void write(Path target, AtomicFile.Filler filler) throws IOException {
+    public static void write(Path target, AtomicFile.Filler filler) throws IOException {
         if (Files.exists(target)) {
             throw new FileAlreadyExistsException(target.toString(), null, "it is there already: remove it first");
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.ring.HashRing;
@@ -80,6 +81,11 @@ public final class ChunkNode implements AutoCloseable {
     /** The ring as a tier; one for each import, since a put that fails lets all later ones fail. */
     public RingTier tier() {
         return new RingTier(this);
+    }
+
+    /** The way into the ring for what is to be compressed at that level of zstd; 0 for the store's own. */
+    public ChunkSink sink(int zstdLevel) {
+        return new RingSink(this, zstdLevel == 0 ? store().zstdLevel() : zstdLevel);
     }
 
     /** Shard of a chunk. */

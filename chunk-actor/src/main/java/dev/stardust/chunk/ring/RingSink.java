@@ -36,6 +36,7 @@ final class RingSink implements ChunkSink {
     private static final long LOOK_AGAIN_MS = 50;
 
     private final ChunkNode node;
+    private final int zstdLevel;
 
     // Guarded by this.
     private final Map<ChunkId, Item> waiting = new HashMap<>();
@@ -57,7 +58,8 @@ final class RingSink implements ChunkSink {
 
     private record Batch(String host, List<Item> items, int attempt, int retries) {}
 
-    RingSink(ChunkNode node) {
+    RingSink(ChunkNode node, int zstdLevel) {
+        this.zstdLevel = zstdLevel;
         this.node = node;
     }
 
@@ -75,9 +77,9 @@ final class RingSink implements ChunkSink {
         List<String> hosts = node.order(ring, shard).subList(0, copies);
         boolean mine = hosts.contains(node.host());
         if (mine && copies == 1) {
-            return node.store().put(id, raw);
+            return zstdLevel == node.store().zstdLevel() || node.store().has(id) ? node.store().put(id, raw) : node.store().put(keep(ChunkCodec.encode(id, raw, zstdLevel)));
         }
-        Item item = new Item(keep(ChunkCodec.encode(id, raw, node.store().zstdLevel())));
+        Item item = new Item(keep(ChunkCodec.encode(id, raw, zstdLevel)));
         int added = mine ? node.store().put(item.chunk) : 0;
         int length = item.chunk.bytes().remaining();
         flushUntil(() -> waitingBytes == 0 || waitingBytes + length <= MAX_WAITING_BYTES);

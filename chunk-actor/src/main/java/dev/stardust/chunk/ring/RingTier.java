@@ -38,7 +38,7 @@ public final class RingTier implements ChunkTier {
     RingTier(ChunkNode node) {
         this.node = node;
         store = node.store();
-        sink = new RingSink(node);
+        sink = new RingSink(node, store.zstdLevel());
     }
 
     @Override

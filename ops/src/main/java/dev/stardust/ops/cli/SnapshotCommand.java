@@ -23,6 +23,7 @@ import picocli.CommandLine.Parameters;
             SnapshotCommand.Create.class,
             SnapshotCommand.Ls.class,
             SnapshotCommand.Inspect.class,
+            SnapshotDiffCommand.class,
             SnapshotCommand.Restore.class,
             SnapshotCommand.Remove.class,
             SnapshotCommand.Prune.class,
@@ -52,10 +53,16 @@ final class SnapshotCommand {
                 description = "have the guest write all to its disks first, and none of its programs write meanwhile")
         private boolean quiesce;
 
+        @Option(names = "--type", paramLabel = "TYPE", description = "incremental (default): below the one before it; full: begins a new tree; disk: without memory")
+        private String type;
+
+        @Option(names = "--level", paramLabel = "N", description = "zstd level from 1 (fast) to 19 (small) (default: its host's)")
+        private Integer level;
+
         @Override
         Snapshot ask(ApiClient client) {
             return Jobs.run(
-                    client, Snapshots.CREATE, new Snapshots.Create(name, message, quiesce), vm, state -> {}, vm);
+                    client, Snapshots.CREATE, new Snapshots.Create(name, message, quiesce, type, level), vm, state -> {}, vm);
         }
 
         @Override
@@ -100,13 +107,18 @@ final class SnapshotCommand {
                 table.row(
                         at + each.name(),
                         each.vm(),
-                        each.made().replaceFirst("T", " ").replaceFirst("\\..*", ""),
+                        time(each.made()),
                         each.memoryMib() == 0 ? "disks alone" : each.memoryMib() + " MiB",
                         Units.bytes(each.ownBytes()),
                         each.message());
                 addBelow(each.name(), at, children, table);
             }
         }
+    }
+
+    /** One of ISO 8601, for people. */
+    static String time(String made) {
+        return made.replaceFirst("T", " ").replaceFirst("[.Z].*", "");
     }
 
     /** What ends the sentence about a VM that went back. */

@@ -18,6 +18,11 @@ abstract class StoreAction implements Callable<Integer> {
 
     abstract void act(LocalStore local) throws IOException;
 
+    /** Does it where no store is named, if it can be done so. */
+    boolean didWithoutStore() throws IOException {
+        return false;
+    }
+
     /** Where answers go. */
     final PrintWriter out() {
         return spec.commandLine().getOut();
@@ -25,8 +30,10 @@ abstract class StoreAction implements Callable<Integer> {
 
     @Override
     public final Integer call() throws IOException {
-        try (LocalStore local = store.open()) {
-            act(local);
+        if (store.isGiven() || !didWithoutStore()) {
+            try (LocalStore local = store.open()) {
+                act(local);
+            }
         }
         out().flush();
         return 0;

@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Volumes;
+import picocli.CommandLine.Option;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.nio.file.Files;
 import dev.stardust.chunk.offline.ImageRecord;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.LocalVolumes;
@@ -20,6 +25,8 @@ import picocli.CommandLine.Parameters;
             VolumeListCommands.Create.class,
             VolumeListCommands.Ls.class,
             VolumeCommand.Clone.class,
+            VolumeCommand.Snapshot.class,
+            VolumeCommand.Import.class,
             VolumeCommand.Seal.class,
             VolumeCommand.Reset.class,
             VolumeCommand.Resize.class,
@@ -35,18 +42,26 @@ final class VolumeCommand {
     @Command(
             name = "clone",
             mixinStandardHelpOptions = true,
-            description = "Makes a volume that is as another is now, at once, whatever its size.")
-    static final class Clone extends StoreAction {
-        @Parameters(index = "0", paramLabel = "FROM", description = "the volume that there is")
-        private String from;
+            description = "Makes volumes that are as another is now, or as a snapshot (VOLUME@NAME); nothing is stored twice.")
+    static final class Clone extends StoreOrClusterAction {
+        @Option(names = "--host", paramLabel = "HOST", description = "where the new ones are to be (default: where that one is)")
+        private String host;
 
         @Parameters(index = "1..*", arity = "1..*", paramLabel = "TO", description = "the new ones")
         private List<String> to;
 
         @Override
         void act(LocalStore local) throws IOException {
-            for (String name : to) {
-                local.volumes().clone(from, name);
+            requireCluster(host != null, "--host");
+            for (String copy : to) {
+                local.volumes().clone(name, copy);
+            }
+        }
+
+        @Override
+        void ask(ApiClient client) {
+            for (Volumes.Volume made : Jobs.run(client, Volumes.CLONE, new Volumes.Copies(to, host), name, state -> {}, name)) {
+                out().println(made.name());
             }
         }
     }
@@ -69,21 +84,42 @@ final class VolumeCommand {
     @Command(
             name = "reset",
             mixinStandardHelpOptions = true,
-            description = "Drops what was written to a volume since it was made, cloned, sealed or resized.")
-    static final class Reset extends VolumeAction {
+            description = "Drops what was written to a volume since it was made, once that is kept as a snapshot. Of a store:"
+ + " since it was made, cloned, sealed or resized, and nothing is kept.")
+    static final class Reset extends StoreOrClusterAction {
+        @Option(names = "--to", paramLabel = "SNAPSHOT", description = "go back to this snapshot")
+        private String to;
+
+        @Option(names = "--forget", description = "do not keep how it is now")
+        private boolean forget;
+
+        @Override
+        void ask(ApiClient client) {
+            String kept = Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name).kept();
+            out().println(name + " is as it was " + (to == null ? "made" : "at " + to) + (kept == null ? "" : "; how it was before is kept as " + kept));
+        }
+
         @Override
         void act(LocalStore local) throws IOException {
-            local.volumes().reset(name);
+            requireCluster(to != null, "--to");
+ local.volumes().reset(name);
         }
     }
 
     @Command(
             name = "resize",
             mixinStandardHelpOptions = true,
-            description = "Gives a volume another size: what is cut off is gone, what is added is zero.")
-    static final class Resize extends VolumeAction {
+            description = "Makes a volume larger; its file system grows when it is mounted next. Of a store also smaller:"
+ + " what is cut off is gone, what is added is zero.")
+    static final class Resize extends StoreOrClusterAction {
         @Parameters(index = "1", paramLabel = "SIZE", converter = Bytes.class, description = "e.g. 20GiB")
         private long sizeBytes;
+
+        @Override
+        void ask(ApiClient client) {
+            Volumes.Resize size = new Volumes.Resize(VolumeListCommands.inMib(sizeBytes));
+            out().println(Jobs.run(client, Volumes.RESIZE, size, name, state -> {}, name).name());
+        }
 
         @Override
         void act(LocalStore local) throws IOException {
@@ -105,6 +141,54 @@ final class VolumeCommand {
             for (String name : names == null ? volumes.names() : names) {
                 out().printf("%s: %s moved%n", name, Units.bytes(volumes.deduplicate(name)));
             }
+        }
+    }
+
+    @Command(name = "snapshot", mixinStandardHelpOptions = true, description = "Keeps what is in a volume of the cluster now, also while a VM writes to it.")
+    static final class Snapshot extends AskCommand<Volumes.Moment> {
+        @Parameters(paramLabel = "VOLUME")
+        private String volume;
+
+        @Option(names = "--name", paramLabel = "NAME", description = "it is called VOLUME@NAME (default: the next number)")
+        private String name;
+
+        @Override
+        Volumes.Moment ask(ApiClient client) {
+            return Jobs.run(client, Volumes.SNAPSHOT, new Volumes.Keep(name), volume, state -> {}, volume);
+        }
+
+        @Override
+        void show(PrintWriter out, Volumes.Moment made) {
+            out.println(made.name());
+        }
+    }
+
+    @Command(name = "import", mixinStandardHelpOptions = true, description = "Makes a volume of the cluster of a folder, a tar, or a disk that is an ext4.")
+    static final class Import extends AskCommand<Volumes.Volume> {
+        @Parameters(index = "0", paramLabel = "NAME", description = "the new volume")
+        private String name;
+
+        @Parameters(index = "1", paramLabel = "FILE", description = "of this machine; '-' for what comes from stdin")
+        private Path file;
+
+        @Option(names = "--size", paramLabel = "SIZE", description = "its size (default: a disk's own; what files take and 128MiB)")
+        private String size;
+
+        @Option(names = "--host", paramLabel = "HOST", description = "where (default: the node's host)")
+        private String host;
+
+        @Override
+        Volumes.Volume ask(ApiClient client) {
+            Path source = file.toString().equals("-") ? Path.of("/dev/stdin") : file;
+            if (!Files.isReadable(source)) {
+                throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
+            }
+            return Upload.to(client, source, null, path -> Jobs.run(client, Volumes.IMPORT, new Volumes.FromFile(path, size, host), name, state -> {}, name));
+        }
+
+        @Override
+        void show(PrintWriter out, Volumes.Volume made) {
+            out.println(made.name());
         }
     }
 }

@@ -1,5 +1,8 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.vm.bundle.DiskDownload;
+import dev.stardust.ops.resource.Bundles;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.VolumeStreams;
@@ -106,7 +109,7 @@ final class VolumeDataCommands {
             name = "export",
             mixinStandardHelpOptions = true,
             description = "Writes a volume into a new raw, sparse file, or serves it to other programs.")
-    static final class Export extends VolumeAction {
+    static final class Export extends StoreOrClusterAction {
         @Parameters(index = "1", arity = "0..1", paramLabel = "FILE", description = "the file to be made")
         private Path file;
 
@@ -134,6 +137,17 @@ final class VolumeDataCommands {
                 write(local);
             } else {
                 VolumeServing.serve(name, local.volumes().open(name), socket, readOnly, once, out());
+            }
+        }
+
+        @Override
+        void ask(ApiClient client) throws IOException {
+            if (file == null || file.toString().equals("-") || socket != null || readOnly || once) {
+                throw new CliException(CliException.USAGE, "name a file to be made; only volumes of a store (--store) are served by --nbd");
+            }
+            String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name).manifest();
+            try (ByteProgress bar = ByteProgress.of(name)) {
+                DiskDownload.write(ids -> client.ask(Bundles.CHUNKS, ids).chunks(), manifest, file.toAbsolutePath(), bar::to);
             }
         }
 

@@ -20,6 +20,14 @@ final class VolumeListCommands {
 
     private VolumeListCommands() {}
 
+    /** A size as the cluster takes it. */
+    static String inMib(long sizeBytes) {
+        if (sizeBytes % BYTES_PER_MIB != 0) {
+            throw new CliException(CliException.USAGE, "the size is a whole number of MiB without --store");
+        }
+        return sizeBytes / BYTES_PER_MIB + "MiB";
+    }
+
     /** With a store if one is named, else by the node. */
     abstract static class OfBoth extends AskCommand<JsonNode> {
         @Mixin
@@ -81,15 +89,8 @@ final class VolumeListCommands {
             if (image != null) {
                 throw new CliException(CliException.USAGE, "--image is for a store: name it by --store");
             }
-            Volumes.Create volume = new Volumes.Create(name, sizeBytes == null ? null : inMib(), host);
+            Volumes.Create volume = new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host);
             return client.tree(Volumes.CREATE, volume, "");
-        }
-
-        private String inMib() {
-            if (sizeBytes % BYTES_PER_MIB != 0) {
-                throw new CliException(CliException.USAGE, "--size is a whole number of MiB without --store");
-            }
-            return sizeBytes / BYTES_PER_MIB + "MiB";
         }
 
         @Override
@@ -103,8 +104,12 @@ final class VolumeListCommands {
             mixinStandardHelpOptions = true,
             description = "Lists the volumes, and which VMs have them, or what each of a store has written.")
     static final class Ls extends OfBoth {
+        @Option(names = "--snapshots", description = "list their snapshots")
+        private boolean snapshots;
+
         @Override
         JsonNode here(LocalStore local) throws IOException {
+            StoreOrClusterAction.requireCluster(snapshots, "--snapshots");
             ArrayNode all = ApiClient.JSON.createArrayNode();
             for (String name : local.volumes().names()) {
                 VolumeInfo info = local.volumes().info(name);
@@ -115,7 +120,7 @@ final class VolumeListCommands {
 
         @Override
         JsonNode ask(ApiClient client) {
-            return client.tree(Volumes.LIST, null, "");
+            return snapshots ? client.tree(Volumes.SNAPSHOTS, null, "") : client.tree(Volumes.LIST, null, "");
         }
 
         @Override
@@ -123,9 +128,19 @@ final class VolumeListCommands {
             // Those of a store have layers.
             if (volumes.path(0).has("layers")) {
                 showStore(out, volumes);
+            } else if (snapshots) {
+                showSnapshots(out, volumes);
             } else {
                 showCluster(out, volumes);
             }
+        }
+
+        private static void showSnapshots(PrintWriter out, JsonNode all) {
+            TextTable table = new TextTable("NAME", "MADE", "SIZE");
+            for (JsonNode each : all) {
+                table.row(each.path("name").asText(), SnapshotCommand.time(each.path("made").asText()), Units.bytes(each.path("sizeBytes").asLong()));
+            }
+            table.print(out);
         }
 
         private static void showCluster(PrintWriter out, JsonNode volumes) {
@@ -164,7 +179,7 @@ final class VolumeListCommands {
             description =
                     "Removes volumes that no VM has; of a store, 'image gc' gives back the space of what only they had.")
     static final class Remove extends OfBoth {
-        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the volumes")
+        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the volumes, or snapshots of them (VOLUME@NAME)")
         private List<String> names;
 
         @Override

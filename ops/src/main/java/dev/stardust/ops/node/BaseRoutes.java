@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -51,7 +53,7 @@ final class BaseRoutes {
         Names.require("a base", request.name());
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
-            requireNew(picture, request.name());
+            SnapshotDesk.requireNew(picture, request.name());
             String host = picture.requireAlive(vm);
             picture.vms().get(vm).spec().requireMovable();
             requireDisksAlone(picture.vms().get(vm).spec());
@@ -60,29 +62,18 @@ final class BaseRoutes {
                             host,
                             SAVE_TIMEOUT,
                             "saving VM " + vm + " as a base",
-                            told -> new HostActor.SaveBase(vm, request.name(), request.when(), false, told))
+                            told -> new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, told))
                     .thenCompose(saved -> enter(member, request.name(), saved));
         });
     }
 
-    /** No two saved moments have the same name. */
-    static void requireNew(Picture picture, String base) {
-        for (Kind<?> kind : List.of(Kind.BASES, Kind.SNAPSHOTS)) {
-            if (picture.all(kind).containsKey(base)) {
-                throw new ClusterException(
-                        ErrorCode.CONFLICT,
-                        "there is a " + (kind == Kind.BASES ? "base " : "snapshot ") + base
-                                + " already: VMs may rest on it; use another name");
-            }
-        }
-    }
 
     private static CompletionStage<Saved> enter(Member member, String base, BaseSaver.Saved saved) {
         if (saved.entry() == null) {
             throw new ClusterException(ErrorCode.INTERNAL, saved.error());
         }
         return member.catalog().change("naming base " + base, picture -> {
-            requireNew(picture, base);
+            SnapshotDesk.requireNew(picture, base);
             return new Change<>(
                     List.of(picture.unchanged(Kind.BASES, base), picture.unchanged(Kind.SNAPSHOTS, base)),
                     List.of(Kind.BASES.put(base, saved.entry())),

@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -81,7 +83,7 @@ final class BundleRoutes {
             PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
             String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
             // Disks alone are to be whole without the memory that goes with them.
-            return SnapshotRoutes.keep(member, picture, request.of(), disksAlone && now.linux() != null)
+            return member.snapshots().keep(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
                     .thenApply(saved -> contents(request, saved.spec(), made));
         });
     }
@@ -105,9 +107,9 @@ final class BundleRoutes {
     private CompletionStage<Chunks> chunks(byte[] asked) {
         Member member = node.get();
         RingTier ring = member.chunks().tier();
-        List<ChunkId> ids = done(() -> ChunkBatch.asked(asked));
+        List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
         return ring.bring(ids)
-                .thenApplyAsync(here -> done(() -> new Chunks(ChunkBatch.answer(ids, ring))), member.blocking());
+                .thenApplyAsync(here -> FileWork.done(() -> new Chunks(ChunkBatch.answer(ids, ring))), member.blocking());
     }
 
     private CompletionStage<Checked> check(Bundles.File request) {
@@ -116,7 +118,7 @@ final class BundleRoutes {
         return member.catalog()
                 .shown()
                 .thenApplyAsync(
-                        picture -> done(() -> {
+                        picture -> FileWork.done(() -> {
                             try (BundleFile file = BundleFile.open(path)) {
                                 Signer known = file.signerOf(signers());
                                 PackedVm vm = contents(file, request.key()).vm();
@@ -184,12 +186,12 @@ final class BundleRoutes {
         return taken(
                         request,
                         (picture, name) ->
-                                BaseRoutes.requireNew(picture, request.name() == null ? name : request.name()),
+                                SnapshotDesk.requireNew(picture, request.name() == null ? name : request.name()),
                         job)
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
                     return node.get().catalog().change("naming snapshot " + name, picture -> {
-                        BaseRoutes.requireNew(picture, name);
+                        SnapshotDesk.requireNew(picture, name);
                         return new Change<>(
                                 List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
                                 List.of(Kind.SNAPSHOTS.put(name, moment)),
@@ -217,7 +219,7 @@ final class BundleRoutes {
         return member.catalog()
                 .current()
                 .thenApplyAsync(
-                        picture -> done(() -> {
+                        picture -> FileWork.done(() -> {
                             try (BundleFile file = BundleFile.open(path)) {
                                 requireTrust(file, request);
                                 BundleContents contents = contents(file, request.key());
@@ -260,19 +262,4 @@ final class BundleRoutes {
         return vm.withSecrets(given);
     }
 
-    private interface Work<T> {
-        T run() throws IOException;
-    }
-
-    /** What is wrong with a file is for its user to mend; a full disk is told as everywhere. */
-    private static <T> T done(Work<T> work) {
-        try {
-            return work.run();
-        } catch (IOException e) {
-            if (Failures.diskFull(e)) {
-                throw new UncheckedIOException(e);
-            }
-            throw new ClusterException(ErrorCode.REFUSED, e.getMessage() == null ? e.toString() : e.getMessage());
-        }
-    }
 }

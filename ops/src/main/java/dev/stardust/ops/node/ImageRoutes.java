@@ -88,7 +88,7 @@ final class ImageRoutes {
     }
 
     static ImageEntry find(Picture picture, String name) {
-        return picture.find(Kind.IMAGES, name).orElseThrow(() -> missing(picture, Kind.IMAGES, "image", name));
+        return picture.find(Kind.IMAGES, name).orElseThrow(() -> picture.missing(Kind.IMAGES, "image", name));
     }
 
     /** The other names of the same disk. */
@@ -132,19 +132,11 @@ final class ImageRoutes {
     static <T> CompletionStage<Named> forget(
             Member member, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
         return member.catalog().change("removing " + what + " " + name, picture -> {
-            T there = picture.find(kind, name).orElseThrow(() -> missing(picture, kind, what, name));
+            T there = picture.find(kind, name).orElseThrow(() -> picture.missing(kind, what, name));
             List<Op> ops = new ArrayList<>(with.apply(picture, there));
             ops.add(kind.delete(name));
             return new Change<>(List.of(picture.unchanged(kind, name)), ops, new Named(name));
         });
-    }
-
-    /** That there is none of that kind and name. */
-    static ClusterException missing(Picture picture, Kind<?> kind, String what, String name) {
-        return new ClusterException(
-                ErrorCode.NOT_FOUND,
-                "there is no " + what + " " + name + ": see 'stardust " + what + " ls'"
-                        + EditDistance.hint(name, picture.all(kind).keySet()));
     }
 
     private static Image describe(String name, ImageEntry image) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -382,6 +383,11 @@ final class Member implements AutoCloseable {
         return blocking;
     }
 
+    /** Does it where it may block. */
+    <T> CompletableFuture<T> withFiles(FileWork<T> work) {
+        return CompletableFuture.supplyAsync(() -> FileWork.done(work), blocking);
+    }
+
     ActorSystem<NodeGuardian.Command> system() {
         return node.system();
     }
@@ -399,6 +405,11 @@ final class Member implements AutoCloseable {
     /** What hosts are told and asked about their VMs. */
     HostDesk hostDesk() {
         return new HostDesk(hosts);
+    }
+
+    /** Who makes and removes snapshots. */
+    SnapshotDesk snapshots() {
+        return new SnapshotDesk(catalog, hostDesk());
     }
 
     /** Whom to tell what is wanted of the cluster. */

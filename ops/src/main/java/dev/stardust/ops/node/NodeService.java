@@ -61,6 +61,8 @@ final class NodeService implements AutoCloseable {
         DeploymentRoutes deployments = new DeploymentRoutes(this::member, vms);
         deployments.addTo(routes);
         new SnapshotRoutes(this::member, deployments).addTo(routes);
+        new DiffRoutes(settings, this::member).addTo(routes);
+        new VolumeContentRoutes(settings, uploads, this::member).addTo(routes);
         new BundleRoutes(settings, uploads, this::member, deployments).addTo(routes);
         new MigrationRoutes(this::member).addTo(routes);
         new GuestRoutes(this::member).addTo(routes);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
@@ -30,7 +31,9 @@ final class NodeWireTypes {
         return types.register("host.start-vm", 1, HostActor.StartVm.class)
                 .register("host.act", 1, HostActor.Act.class)
                 .register("host.delete-volume", 1, HostActor.DeleteVolume.class)
-                .register("host.describe", 1, HostActor.Describe.class)
+                .register("host.volume-order", 1, VolumeOrder.class)
+.register("host.volume-done", 1, VolumeOrder.Done.class)
+.register("host.describe", 1, HostActor.Describe.class)
                 .register("host.report", 1, HostActor.HostReport.class)
                 .register("host.read-log", 1, GuestRequest.ReadLog.class)
                 .register("host.log-part", 1, LogPart.class)

@@ -1,5 +1,10 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.vm.spec.Keeping;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import java.util.Objects;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -37,11 +42,7 @@ import java.util.function.Supplier;
 
 /** Snapshots of VMs, the way back to them, and VMs that go on from the moment of others. */
 final class SnapshotRoutes {
-    /** It is a job, and disks may be large. */
-    private static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
-
     private static final int LONGEST_MESSAGE = 1_000;
-    private static final int LONGEST_NAME = 40;
 
     /** Those of one request; more are as quick by several. */
     private static final int MOST_CLONES = 1_000;
@@ -61,7 +62,7 @@ final class SnapshotRoutes {
                 .on(Snapshots.RESTORE, call -> restore(call.word("vm"), call.body(), call.job()))
                 .on(Snapshots.RESET, call -> reset(call.word("vm"), call.body(), call.job()))
                 .on(Snapshots.CLONE, call -> copies(call.body(), call.job()))
-                .on(Snapshots.REMOVE, call -> remove(call.word("snapshot")));
+                .on(Snapshots.REMOVE, call -> node.get().snapshots().remove(call.word("snapshot")).thenApply(Named::new));
     }
 
     private CompletionStage<Snapshot[]> list() {
@@ -73,7 +74,7 @@ final class SnapshotRoutes {
 
     private CompletionStage<Inspected> inspect(String name) {
         return node.get().catalog().shown().thenApply(picture -> {
-            SnapshotEntry snapshot = find(picture, name);
+            SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
             return new Inspected(describe(name, snapshot), VmRoutes.made(picture, snapshot.spec(), null));
         });
     }
@@ -90,11 +91,6 @@ final class SnapshotRoutes {
                 entry.pausedUs());
     }
 
-    private static SnapshotEntry find(Picture picture, String name) {
-        return picture.find(Kind.SNAPSHOTS, name)
-                .orElseThrow(() -> ImageRoutes.missing(picture, Kind.SNAPSHOTS, "snapshot", name));
-    }
-
     private CompletionStage<Snapshot> create(String vm, Create request) {
         if (request.name() != null) {
             Names.require("a snapshot", request.name());
@@ -103,83 +99,24 @@ final class SnapshotRoutes {
             throw new ClusterException(
                     ErrorCode.USAGE, "the message has more than " + LONGEST_MESSAGE + " characters: shorten it");
         }
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
-            if (request.name() != null) {
-                BaseRoutes.requireNew(picture, request.name());
-            }
-            return keep(member, picture, vm, request.quiesce())
-                    .thenCompose(saved -> enter(member, vm, request.name(), request.message(), saved));
-        });
-    }
-
-    /** Has its host keep a VM as it is now; nothing names that yet. */
-    static CompletionStage<BaseSaver.Saved> keep(Member member, Picture picture, String vm, boolean quiesce) {
-        String host = picture.requireAlive(vm);
-        return member.hostDesk()
-                .<BaseSaver.Saved>ask(
-                        host,
-                        SAVE_TIMEOUT,
-                        "keeping VM " + vm + " as it is",
-                        told -> new HostActor.SaveBase(vm, vm, "", quiesce, told))
-                .thenApply(saved -> {
-                    if (!saved.error().isEmpty()) {
-                        throw new ClusterException(ErrorCode.REFUSED, saved.error());
-                    }
-                    if (saved.spec() == null) {
-                        throw new ClusterException(
-                                ErrorCode.REFUSED,
-                                "host " + picture.hostName(host) + " runs an older Stardust, which keeps no snapshots:"
-                                        + " upgrade it first");
-                    }
-                    return saved;
-                });
-    }
-
-    private static CompletionStage<Snapshot> enter(
-            Member member, String vm, String wanted, String message, BaseSaver.Saved saved) {
-        return member.catalog().change("naming a snapshot of VM " + vm, picture -> {
-            String name = wanted == null ? next(picture, vm) : wanted;
-            BaseRoutes.requireNew(picture, name);
-            VmEntry now = picture.vms().get(vm);
-            String before = now == null ? null : now.at();
-            SnapshotEntry entry = new SnapshotEntry(
-                    saved.spec(),
-                    Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
-                    message,
-                    before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
-                    saved.storedBytes(),
-                    saved.pausedUs());
-            List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
-            if (now != null) {
-                then.add(Kind.VMS.put(vm, now.at(name)));
-            }
-            return new Change<>(
-                    List.of(
-                            picture.unchanged(Kind.SNAPSHOTS, name),
-                            picture.unchanged(Kind.BASES, name),
-                            picture.unchanged(Kind.VMS, vm)),
-                    then,
-                    describe(name, entry));
-        });
-    }
-
-    /** The VM's name with the next number. */
-    private static String next(Picture picture, String vm) {
-        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
-        for (long number = 1; ; number++) {
-            String end = "-" + number;
-            String name = vm.substring(0, Math.min(vm.length(), LONGEST_NAME - end.length())) + end;
-            if (!all.containsKey(name) && !picture.all(Kind.BASES).containsKey(name)) {
-                return name;
-            }
+        String type = request.type() == null ? "incremental" : request.type();
+        if (!Set.of("incremental", "full", "disk").contains(type)) {
+            throw new ClusterException(ErrorCode.USAGE, "a snapshot's type is incremental, full or disk, not '" + Names.printable(type) + "'");
         }
+        if (request.level() != null && (request.level() < 1 || request.level() > Keeping.HIGHEST_LEVEL)) {
+            throw new ClusterException(ErrorCode.USAGE, "the level is from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
+        }
+        Keeping how = new Keeping(request.quiesce(), type.equals("disk"), Objects.requireNonNullElse(request.level(), 0));
+        return node.get()
+                .snapshots()
+                .create(vm, how, new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false))
+                .thenApply(made -> describe(made.getKey(), made.getValue()));
     }
 
     private CompletionStage<Restored> restore(String vm, Restore request, Job job) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
-            SnapshotEntry snapshot = find(picture, request.snapshot());
+            SnapshotEntry snapshot = SnapshotDesk.find(picture, request.snapshot());
             picture.placed(vm);
             if (!snapshot.spec().name().equals(vm)) {
                 throw new ClusterException(
@@ -192,14 +129,14 @@ final class SnapshotRoutes {
                     vm,
                     request.snapshot(),
                     request.forget(),
-                    (now, entry) ->
-                            entry.back(find(now, request.snapshot()).back(request.snapshot()), request.snapshot()),
+                    entry ->
+                            entry.back(snapshot.back(request.snapshot()), request.snapshot()),
                     job);
         });
     }
 
     private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
-        return goBack(vm, null, request.forget(), (now, entry) -> entry.asMade(), job);
+        return goBack(vm, null, request.forget(), VmEntry::asMade, job);
     }
 
     /**
@@ -209,7 +146,7 @@ final class SnapshotRoutes {
      * @param then what it is to be
      */
     private CompletionStage<Restored> goBack(
-            String vm, String snapshot, boolean forget, BiFunction<Picture, VmEntry, VmEntry> then, Job job) {
+            String vm, String snapshot, boolean forget, UnaryOperator<VmEntry> then, Job job) {
         Member member = node.get();
         String where = snapshot == null ? "how it was made" : snapshot;
         return member.catalog().current().thenCompose(picture -> {
@@ -222,13 +159,13 @@ final class SnapshotRoutes {
             }
             CompletionStage<String> kept = forget
                     ? CompletableFuture.completedStage(null)
-                    : create(vm, new Create(null, "before it went back to " + where, false))
+                    : create(vm, new Create(null, "before it went back to " + where, false, null, null))
                             .thenApply(Snapshot::name);
             return kept.thenCompose(before -> member.catalog()
                     .current()
                     .thenCompose(now -> {
                         now.placed(vm);
-                        VmEntry entry = then.apply(now, now.vms().get(vm));
+                        VmEntry entry = then.apply(now.vms().get(vm));
                         return deployments.start(now, List.of(entry), DeployOptions.back(vm), job);
                     })
                     .thenApply(done -> new Restored(vm, snapshot, before)));
@@ -250,7 +187,7 @@ final class SnapshotRoutes {
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
             CompletionStage<SnapshotEntry> from = snapshot != null
                     ? CompletableFuture.completedStage(snapshot)
-                    : keep(member, picture, request.of(), false)
+                    : member.snapshots().keep(picture, request.of(), Keeping.WHOLE)
                             .thenApply(saved -> new SnapshotEntry(saved.spec(), "", null, null, 0, 0));
             return from.thenCompose(moment -> deployments.start(
                     picture,
@@ -279,19 +216,4 @@ final class SnapshotRoutes {
         }
     }
 
-    /** What came of it is then of what came before it. */
-    private CompletionStage<Named> remove(String name) {
-        return node.get().catalog().change("removing snapshot " + name, picture -> {
-            SnapshotEntry gone = find(picture, name);
-            List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.SNAPSHOTS, name)));
-            List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.delete(name)));
-            picture.all(Kind.SNAPSHOTS).forEach((other, entry) -> {
-                if (name.equals(entry.parent())) {
-                    when.add(picture.unchanged(Kind.SNAPSHOTS, other));
-                    then.add(Kind.SNAPSHOTS.put(other, entry.after(gone.parent())));
-                }
-            });
-            return new Change<>(when, then, new Named(name));
-        });
-    }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -44,7 +45,7 @@ final class VolumeRoutes {
                 .toArray(Volume[]::new));
     }
 
-    private static Volume describe(Picture picture, String name, VolumeEntry volume) {
+    static Volume describe(Picture picture, String name, VolumeEntry volume) {
         return new Volume(
                 name, picture.hostName(volume.host()), volume.sizeMib() * BYTES_PER_MIB, picture.usersOf(name));
     }
@@ -52,15 +53,10 @@ final class VolumeRoutes {
     private CompletionStage<Volume> create(Volumes.Create request) {
         String name = request.name();
         requireRight(VolumeMount.wrongName(name));
-        if (request.size() != null) {
-            requireRight(VolumeMount.wrongSize(request.size()));
-        }
-        int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : VolumeMount.sizeMib(request.size());
+        int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : sizeMib(request.size());
         Member member = node.get();
         return member.catalog().change("making volume " + name, picture -> {
-            if (picture.volumes().containsKey(name)) {
-                throw new ClusterException(ErrorCode.CONFLICT, "there is a volume " + name + " already");
-            }
+            requireNew(picture, name);
             String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
             VolumeEntry volume = new VolumeEntry(host, sizeMib);
             return new Change<>(
@@ -70,7 +66,31 @@ final class VolumeRoutes {
         });
     }
 
-    private static void requireRight(String wrong) {
+    static int sizeMib(String size) {
+        requireRight(VolumeMount.wrongSize(size));
+        return VolumeMount.sizeMib(size);
+    }
+
+    static void requireNew(Picture picture, String name) {
+        if (picture.volumes().containsKey(name)) {
+            throw new ClusterException(ErrorCode.CONFLICT, "there is a volume " + name + " already");
+        }
+    }
+
+    static VolumeEntry find(Picture picture, String name) {
+        return picture.find(Kind.VOLUMES, name).orElseThrow(() -> picture.missing(Kind.VOLUMES, "volume", name));
+    }
+
+    static boolean isSnapshot(String name) {
+        return name.contains("@");
+    }
+
+    static VolumeSnapshot findSnapshot(Picture picture, String name) {
+        return picture.find(Kind.VOLUME_SNAPSHOTS, name).orElseThrow(() -> new ClusterException(
+                ErrorCode.NOT_FOUND, "there is no snapshot " + name + ": see 'stardust volume ls --snapshots'"));
+    }
+
+    static void requireRight(String wrong) {
         if (!wrong.isEmpty()) {
             throw new ClusterException(ErrorCode.USAGE, wrong);
         }
@@ -79,6 +99,12 @@ final class VolumeRoutes {
     /** The host deletes it first: of one that is half removed nothing is left, and it is named until all of it is gone. */
     private CompletionStage<Named> remove(String name) {
         Member member = node.get();
+        if (isSnapshot(name)) {
+            return member.catalog().change("removing snapshot " + name, picture -> {
+                findSnapshot(picture, name);
+                return new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.delete(name)), new Named(name));
+            });
+        }
         return member.catalog().current().thenCompose(picture -> {
             VolumeEntry volume = requireUnused(picture, name);
             // A deployment that uses it writes it again, and so keeps its entry.
@@ -107,13 +133,7 @@ final class VolumeRoutes {
     }
 
     private static VolumeEntry requireUnused(Picture picture, String name) {
-        VolumeEntry volume = picture.volumes().get(name);
-        if (volume == null) {
-            throw new ClusterException(
-                    ErrorCode.NOT_FOUND,
-                    "there is no volume " + name + ": see 'stardust volume ls'"
-                            + EditDistance.hint(name, picture.volumes().keySet()));
-        }
+        VolumeEntry volume = find(picture, name);
         List<String> users = picture.usersOf(name);
         if (!users.isEmpty()) {
             throw new ClusterException(

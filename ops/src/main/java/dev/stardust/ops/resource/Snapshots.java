@@ -33,6 +33,8 @@ public final class Snapshots {
                     Deployments.Plan.class,
                     "Starts VMs that go on from the same moment as another, or as a snapshot.")
             .asJob();
+    public static final Operation<Compared, Diff> DIFF = Operation.post(
+            "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "What has changed since a snapshot.").asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
             "/snapshots/{snapshot}", Named.class, "Forgets a snapshot; others, and VMs that came of it, stay whole.");
 
@@ -66,8 +68,10 @@ public final class Snapshots {
      *
      * @param name its name; missing for the VM's with a number
      * @param quiesce whether the guest writes all to its disks first, and none of its programs writes meanwhile
+     * @param type incremental, also if missing; full, which has no parent; or disk, which leaves the memory out
+     * @param level of zstd for what is new to the cluster; missing for its host's own
      */
-    public record Create(String name, String message, boolean quiesce) {}
+    public record Create(String name, String message, boolean quiesce, String type, Integer level) {}
 
     /**
      * Where a VM is to go back to.
@@ -99,4 +103,31 @@ public final class Snapshots {
      * @param host where they are to run; missing for the scheduler's choice
      */
     public record Clone(@Needed String of, @Needed List<String> names, String host) {}
+
+    /**
+     * What a snapshot is compared with.
+     *
+     * @param with another snapshot; missing for the disks of its VM as they are now
+     */
+    public record Compared(String with) {}
+
+    /** What has changed. */
+    public record Diff(List<PartDiff> parts) {}
+
+    /**
+     * The memory, a disk or a volume.
+     *
+     * @param changedBytes of the chunks that are other ones now
+     * @param files the first 10,000 that changed, by their paths
+     * @param notes what is left out
+     */
+    public record PartDiff(String name, long changedBytes, List<FileDiff> files, List<String> notes) {}
+
+    /**
+     * A file that changed; the path of a folder ends with a slash.
+     *
+     * @param bytesBefore missing if it was added
+     * @param bytesAfter missing if it was deleted
+     */
+    public record FileDiff(String path, Long bytesBefore, Long bytesAfter) {}
 }

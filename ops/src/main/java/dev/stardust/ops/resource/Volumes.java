@@ -8,7 +8,15 @@ public final class Volumes {
     public static final Operation<Create, Volume> CREATE = Operation.post(
             "/volumes", Create.class, Volume.class, "Makes a volume; its disk is made when a VM uses it first.");
     public static final Operation<Void, Named> REMOVE =
-            Operation.delete("/volumes/{volume}", Named.class, "Removes a volume that no VM has, with all in it.");
+            Operation.delete("/volumes/{volume}", Named.class, "Removes a volume that no VM has, with all in it, or a snapshot of one.");
+    public static final Operation<Void, Moment[]> SNAPSHOTS =
+            Operation.get("/volume-snapshots", Moment[].class, "The snapshots of volumes, the oldest first.");
+    public static final Operation<Keep, Moment> SNAPSHOT = Operation.post("/volumes/{volume}/snapshots", Keep.class, Moment.class, "Keeps what is in a volume now.").asJob();
+    public static final Operation<Void, Moment> EXPORT = Operation.post("/volumes/{volume}/export", Void.class, Moment.class, "Tells what a volume as it is now, or a snapshot of one, is made of.").asJob();
+    public static final Operation<Copies, Volume[]> CLONE = Operation.post("/volumes/{volume}/clones", Copies.class, Volume[].class, "Makes volumes that begin as another is now, or as a snapshot of one.").asJob();
+    public static final Operation<FromFile, Volume> IMPORT = Operation.post("/volumes/{volume}/import", FromFile.class, Volume.class, "Makes a volume of a folder, a tar, or a disk that is an ext4.").asJob();
+    public static final Operation<GoBack, WentBack> RESET = Operation.post("/volumes/{volume}/reset", GoBack.class, WentBack.class, "Takes a volume back to how it began, or to a snapshot.").asJob();
+    public static final Operation<Resize, Volume> RESIZE = Operation.post("/volumes/{volume}/resize", Resize.class, Volume.class, "Makes a volume larger.").asJob();
 
     private Volumes() {}
 
@@ -26,4 +34,53 @@ public final class Volumes {
      * @param host name or id of the host that is to have it; missing for the one that is asked
      */
     public record Create(@Needed String name, String size, String host) {}
+
+    /**
+     * What was in a volume at one moment.
+     *
+     * @param name of a snapshot VOLUME@NAME
+     * @param manifest id of the chunk that tells its chunks
+     */
+    public record Moment(String name, String made, long sizeBytes, String manifest) {}
+
+    /**
+     * A snapshot to be made.
+     *
+     * @param name what comes behind the at sign; missing for the next number
+     */
+    public record Keep(String name) {}
+
+    /**
+     * Volumes to be made of another.
+     *
+     * @param host where; missing for where that is, or for the host that is asked if it is gone
+     */
+    public record Copies(@Needed List<String> names, String host) {}
+
+    /**
+     * What a volume is to be made of.
+     *
+     * @param path on the node's host
+     * @param size missing for as much as that takes
+     * @param host missing for the one that is asked
+     */
+    public record FromFile(@Needed String path, String size, String host) {}
+
+    /**
+     * Where a volume is to go back to.
+     *
+     * @param to a snapshot; missing for how it began
+     * @param forget whether what is in it now is not kept as a snapshot
+     */
+    public record GoBack(String to, boolean forget) {}
+
+    /**
+     * A volume that went back.
+     *
+     * @param kept the snapshot of how it was before, or missing
+     */
+    public record WentBack(String name, String kept) {}
+
+    /** Its size from now on, as people write it. */
+    public record Resize(@Needed String size) {}
 }

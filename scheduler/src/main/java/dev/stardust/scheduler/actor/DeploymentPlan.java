@@ -70,7 +70,7 @@ public final class DeploymentPlan {
         this.picture = picture;
         this.deployment = deployment;
         this.options = options;
-        this.volumes = new VolumePlan(picture.volumes(), wanted);
+        this.volumes = new VolumePlan(picture.volumes(), wanted, options.back());
     }
 
     /**
@@ -123,7 +123,7 @@ public final class DeploymentPlan {
         }
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
-            return same(before, before.labelled(wanted.labels()), place, older);
+            return same(before, before.labelled(wanted.labels()).scheduled(wanted.snapshots()), place, older);
         }
         if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
             throw new ClusterException(

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
+import java.time.Instant;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -104,6 +106,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private final Catalog catalog;
     private final HostDesk hosts;
+    private final ScheduledSnapshots snapshots;
     private final Queue<Wish> queue = new ArrayDeque<>();
     private final Map<String, Progress> known = new LinkedHashMap<>();
 
@@ -119,6 +122,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         super(context);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
+        snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
     }
 
     /** A scheduler. */
@@ -180,6 +184,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private Behavior<Command> onTidy(Tidy m) {
+        if (catalog.leaderTerm().isPresent()) {
+ snapshots.tick();
+ }
         if (decides()) {
             getContext()
                     .pipeToSelf(

@@ -21,23 +21,26 @@ final class VolumePlan {
      * Plans.
      *
      * @param there the volumes that there are
+     * @param back whether the VMs go back to what they were: volumes may have grown since, and those that go back too are as large as then
      * @throws ClusterException CONFLICT when a VM wants another size than a volume has
      */
-    VolumePlan(Map<String, VolumeEntry> there, List<VmEntry> wanted) {
+    VolumePlan(Map<String, VolumeEntry> there, List<VmEntry> wanted, boolean back) {
         this.there = there;
         there.forEach((name, volume) -> sizesMib.put(name, volume.sizeMib()));
-        wanted.forEach(this::takeSizes);
+        wanted.forEach(vm -> takeSizes(vm, back));
         wanted.forEach(vm -> vms.add(sized(vm)));
     }
 
-    private void takeSizes(VmEntry vm) {
+    private void takeSizes(VmEntry vm, boolean back) {
         for (VolumeMount volume : vm.spec().extras().volumes()) {
             int wanted = volume.sizeMib();
             if (wanted == 0) {
                 continue;
             }
             int has = sizesMib.computeIfAbsent(volume.name(), name -> wanted);
-            if (has != wanted) {
+            if (back && volume.content() != null && !volume.readOnly()) {
+                sizesMib.put(volume.name(), wanted);
+            } else if (has != wanted && !back) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "VM " + vm.spec().name() + " wants volume " + volume.name() + " with " + wanted
@@ -71,8 +74,8 @@ final class VolumePlan {
         Map<String, VolumeEntry> used = new TreeMap<>();
         for (int i = 0; i < vms.size(); i++) {
             for (VolumeMount volume : vms.get(i).spec().extras().volumes()) {
-                VolumeEntry made = new VolumeEntry(hostOf.apply(i), volume.sizeMib());
-                used.putIfAbsent(volume.name(), there.getOrDefault(volume.name(), made));
+                VolumeEntry made = new VolumeEntry(hostOf.apply(i), volume.sizeMib(), volume.content());
+                used.putIfAbsent(volume.name(), there.getOrDefault(volume.name(), made).sized(volume.sizeMib()));
             }
         }
         return used;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.vm.catalog.BaseEntry;
@@ -70,7 +71,7 @@ public interface BaseSaver {
     }
 
     /** Waits for the moment, pauses the guest, keeps memory, state and disks in the chunk store, and lets it go on. */
-    CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment);
+    CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how);
 
     /** Whether a VM is being kept, or waits for its moment. */
     boolean isBusy(String vm);
@@ -79,5 +80,12 @@ public interface BaseSaver {
     CompletionStage<Void> goesOn(String vm);
 
     /** Keeps the disks of a VM at rest. It may be started meanwhile. */
-    CompletionStage<Saved> saveDisks(VmRecord vm);
+    CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how);
+
+    /**
+     * Does that to a volume which no VM writes to; gives the manifest of what was kept, or null.
+     *
+     * @param read whether VMs read it meanwhile
+     */
+    CompletionStage<String> atVolume(VolumeOrder order, boolean read);
 }

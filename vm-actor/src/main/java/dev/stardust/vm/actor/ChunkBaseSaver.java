@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -99,10 +101,10 @@ public final class ChunkBaseSaver implements BaseSaver {
     private record Kept(Path folder, MachineState state, int[] layers, long pausedUs) {}
 
     @Override
-    public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment) {
+    public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         CompletableFuture<Void> over = new CompletableFuture<>();
         CompletableFuture<Void> before =
-                Objects.requireNonNullElseGet(last.put(vm.name(), over), () -> CompletableFuture.completedFuture(null));
+                lineUp(vm.name(), over);
         CompletionStage<Kept> kept = turn(vm.name(), before)
                 .thenCompose(free -> moment.line() == null
                         ? moment.ready().<Void>thenApply(now -> null)
@@ -113,10 +115,10 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 moment.ready().toCompletableFuture(),
                                 System.nanoTime() + WAIT.toNanos()))
                 .thenCompose(seen -> FrozenDisks.prepare(machine))
-                .thenCompose(prepared -> copied(vm, machine, moment));
+                .thenCompose(prepared -> copied(vm, machine, moment, how));
         CompletionStage<Saved> saved = kept.thenCompose(
                         k -> k.layers() == null ? CompletableFuture.completedStage(k) : flushed(machine, k))
-                .thenApplyAsync(k -> store(vm, k), blocking);
+                .thenApplyAsync(k -> store(vm, k, how), blocking);
         // The base is there before the disks have given back what is in it, or have all to themselves again.
         saved.handle((done, failure) -> kept.thenCompose(k -> tidied(vm.name(), machine, k, done)))
                 .thenCompose(stage -> stage)
@@ -126,11 +128,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 delete(folder(vm.name()));
                             }
                             kept.thenAccept(k -> delete(k.folder()));
-                            // Who gave up waiting leaves the disks to who has them.
-                            var unused = before.thenRun(() -> {
-                                last.remove(vm.name(), over);
-                                over.complete(null);
-                            });
+                            leave(vm.name(), before, over);
                         },
                         blocking);
         return saved;
@@ -147,15 +145,15 @@ public final class ChunkBaseSaver implements BaseSaver {
     }
 
     /** Two that pause a guest would wake it for each other: it is not moved meanwhile. */
-    private CompletionStage<Kept> copied(VmRecord vm, RemoteMachine machine, Moment moment) {
+    private CompletionStage<Kept> copied(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         CompletableFuture<Void> going = new CompletableFuture<>();
         copying.put(vm.name(), going);
         CompletionStage<Kept> kept = MigrationTag.isOutgoing(machine.tag())
                 ? CompletableFuture.failedStage(new ClusterException(
                         ErrorCode.CONFLICT, "VM " + vm.name() + " is being moved: try again once that is over"))
-                : ahead(vm, machine)
+                : ahead(vm, machine, how)
                         .thenCompose(done -> moment.last().get())
-                        .thenCompose(done -> export(vm, machine, moment));
+                        .thenCompose(done -> export(vm, machine, moment, how));
         return kept.whenComplete((done, failure) -> {
                     copying.remove(vm.name(), going);
                     going.complete(null);
@@ -224,7 +222,8 @@ public final class ChunkBaseSaver implements BaseSaver {
     }
 
     /** What a worker of an older version does not do ahead it does in time. */
-    private CompletionStage<?> ahead(VmRecord vm, RemoteMachine machine) {
+    private CompletionStage<?> ahead(VmRecord vm, RemoteMachine machine, Keeping how) {
+ if (how.disksAlone()) { return CompletableFuture.completedStage(null); }
         return machine.request(
                         BaseExport.AHEAD, Map.of("folder", folder(vm.name()).toString()), exportTimeout(vm))
                 .exceptionally(failure -> null);
@@ -235,7 +234,7 @@ public final class ChunkBaseSaver implements BaseSaver {
     }
 
     /** The guest stands still no longer than its worker needs to write its pages out. */
-    private CompletionStage<Kept> export(VmRecord vm, RemoteMachine machine, Moment moment) {
+    private CompletionStage<Kept> export(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         Path folder = folder(vm.name());
         String segments = data.resolve("segments").toString(); // For a worker of an older version.
         long began = System.nanoTime();
@@ -243,7 +242,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                 .thenCompose(paused -> machine.saveState())
                 .thenCompose(state -> machine.request(
                                 BaseExport.OP,
-                                Map.of("folder", folder.toString(), "segments", segments),
+                                Map.of("folder", folder.toString(), "segments", segments, BaseExport.DISKS_ALONE, how.disksAlone()),
                                 exportTimeout(vm))
                         .thenApply(done -> new Kept(
                                 folder,
@@ -265,21 +264,50 @@ public final class ChunkBaseSaver implements BaseSaver {
     }
 
     @Override
-    public CompletionStage<Saved> saveDisks(VmRecord vm) {
-        return CompletableFuture.supplyAsync(
-                () -> {
-                    try {
-                        return savedDisks(vm);
-                    } catch (IOException e) {
-                        throw new UncheckedIOException("cannot keep the disks: " + e.getMessage(), e);
-                    }
-                },
-                blocking);
+    public CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how) {
+        CompletableFuture<Void> over = new CompletableFuture<>();
+        CompletableFuture<Void> before = lineUp(vm.name(), over);
+        return turn(vm.name(), before)
+                .thenCompose(free -> host.get(() -> savedDisks(vm, how)))
+                .whenComplete((done, failure) -> leave(vm.name(), before, over));
+    }
+
+    /** Gives what ends when those before are over. */
+    private CompletableFuture<Void> lineUp(String vm, CompletableFuture<Void> over) {
+        return Objects.requireNonNullElseGet(last.put(vm, over), () -> CompletableFuture.completedFuture(null));
+    }
+
+    /** Who gave up waiting leaves the disks to who has them. */
+    private void leave(String vm, CompletableFuture<Void> before, CompletableFuture<Void> over) {
+        var unused = before.thenRun(() -> {
+            last.remove(vm, over);
+            over.complete(null);
+        });
+    }
+
+    @Override
+    public CompletionStage<String> atVolume(VolumeOrder order, boolean read) {
+        return host.get(() -> {
+            HostVolumes volumes = host.volumes();
+            VolumeMount wanted = new VolumeMount(order.volume(), "", read, order.sizeMib()).now(order.content());
+            ChunkTier ring = chunks.tier();
+            boolean keeps = order.verb() == VolumeOrder.Verb.KEEP || order.verb() == VolumeOrder.Verb.GROW;
+            if (keeps) {
+                wanted = wanted.now(disks.seal(volumes.free(wanted), ring).hex());
+                ring.sync();
+                chunks.store().sync();
+            }
+            if (!read) {
+                // Also what was only kept: on its chunks it takes its room once, and the next time nothing is read.
+                volumes.fill(wanted, order.verb() != VolumeOrder.Verb.MAKE, ring);
+            }
+            return wanted.content();
+        });
     }
 
     /** All are frozen before the first is read: the VM may be started at any time. */
-    private Saved savedDisks(VmRecord vm) throws IOException {
-        CountingSink sink = new CountingSink(chunks.tier());
+    private Saved savedDisks(VmRecord vm, Keeping how) throws IOException {
+        CountingSink sink = new CountingSink(chunks.sink(how.level()));
         ResolvedSpec spec = vm.spec();
         List<Integer> layers = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
@@ -336,9 +364,9 @@ public final class ChunkBaseSaver implements BaseSaver {
         }
     }
 
-    private Saved store(VmRecord vm, Kept kept) {
+    private Saved store(VmRecord vm, Kept kept, Keeping how) {
         try {
-            return stored(vm, kept);
+            return stored(vm, kept, how);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot keep the base: " + e.getMessage(), e);
         }
@@ -356,10 +384,10 @@ public final class ChunkBaseSaver implements BaseSaver {
         return host.folder(vm).resolve("base");
     }
 
-    private Saved stored(VmRecord vm, Kept kept) throws IOException {
-        CountingSink sink = new CountingSink(chunks.tier());
-        ChunkId memory = ManifestStore.write(memory(kept, vm.spec().memoryMib(), sink), sink);
-        String state = state(kept, vm, sink);
+    private Saved stored(VmRecord vm, Kept kept, Keeping how) throws IOException {
+        CountingSink sink = new CountingSink(chunks.sink(how.level()));
+        String memory = how.disksAlone() ? null : ManifestStore.write(memory(kept, vm.spec().memoryMib(), sink), sink).hex();
+        String state = how.disksAlone() ? null : state(kept, vm, sink);
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.spec().disks().size(); i++) {
             ResolvedSpec.Disk disk = vm.spec().disks().get(i);
@@ -375,8 +403,8 @@ public final class ChunkBaseSaver implements BaseSaver {
                                     .hex()));
         }
         sink.sync();
-        ResolvedSpec now = host.made(vm.spec()).saved(made, volumes, memory.hex(), state);
-        return new Saved(BaseEntry.of(now), now, sink.storedBytes(), kept.pausedUs(), "");
+        ResolvedSpec now = host.made(vm.spec()).saved(made, volumes, memory, state);
+        return new Saved(how.disksAlone() ? null : BaseEntry.of(now), now, sink.storedBytes(), kept.pausedUs(), "");
     }
 
     /** One of KVM fits a chunk; one of QEMU is a file of its own. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
@@ -110,10 +111,14 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
      *
      * @param base what it is to be called
      * @param when the line that its guest prints first; empty for at once
-     * @param quiesce whether its agent has all written to its disks first, and nothing written meanwhile
+     * @param how null of an older version
      */
-    public record SaveBase(String vm, String base, String when, boolean quiesce, ActorRef<BaseSaver.Saved> replyTo)
-            implements Command, ClusterMessage {}
+    public record SaveBase(String vm, String base, String when, Keeping how, ActorRef<BaseSaver.Saved> replyTo)
+            implements Command, ClusterMessage {
+        public SaveBase {
+            how = how == null ? Keeping.WHOLE : how;
+        }
+    }
 
     /** Ask a running VM's guest to give so much memory up in all. */
     public record SetBalloon(String vm, long targetMib, ActorRef<VmReply> replyTo) implements Command, ClusterMessage {}
@@ -151,6 +156,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final Function<String, Optional<RemoteMachine>> machines;
     private final NavigableMap<String, Kept> vms = new TreeMap<>();
     private final GuestDesk guestDesk;
+    private final VolumeDesk volumes;
     private final HostGuests hostGuests;
     private boolean ready;
 
@@ -169,6 +175,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.guests = guests;
         this.bases = bases;
         this.machines = machines;
+        volumes = new VolumeDesk(host, bases, vms);
         guestDesk = new GuestDesk(hostId, host, vms, this::running, logs, consoles, guests);
         hostGuests = new HostGuests(
                 guests,
@@ -201,7 +208,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(RunAs.class, this::onRunAs)
                 .onMessage(Act.class, this::onAct)
                 .onMessage(DeleteVolume.class, this::onDeleteVolume)
-                .onMessage(Describe.class, this::onDescribe)
+                .onMessage(VolumeOrder.class, this::onVolumeOrder)
+.onMessage(Describe.class, this::onDescribe)
                 .onMessage(GuestRequest.class, m -> at(() -> guestDesk.answer(m)))
                 .onMessage(HostGuests.News.class, m -> at(() -> hostGuests.hear(m)))
                 .onMessage(SaveBase.class, this::onSaveBase)
@@ -249,10 +257,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** Answers why not, if not. */
     private boolean canStart(String vm, ResolvedSpec spec, ActorRef<VmReply> replyTo) {
         if (!ready) {
-            replyTo.tell(VmReply.failed(vm, ErrorCode.REFUSED, "host " + hostId + " is still starting: try again"));
+            replyTo.tell(starting(vm));
             return false;
         }
-        String used = VolumeUse.inTheWay(vm, spec.extras().volumes(), uses());
+        String used = volumes.inTheWay(vm, spec.extras().volumes());
         if (!used.isEmpty()) {
             replyTo.tell(VmReply.failed(vm, ErrorCode.CONFLICT, used));
             return false;
@@ -260,32 +268,25 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return true;
     }
 
-    private List<VolumeUse> uses() {
-        return vms.values().stream()
-                .map(kept -> new VolumeUse(
-                        kept.record().name(),
-                        kept.view().state(),
-                        kept.record().spec().extras().volumes()))
-                .toList();
+    private VmReply starting(String vm) {
+        return VmReply.failed(vm, ErrorCode.REFUSED, "host " + hostId + " is still starting: try again");
     }
 
     private Behavior<Command> onDeleteVolume(DeleteVolume m) {
-        List<String> users = VolumeUse.of(m.volume(), uses());
-        if (!ready || !users.isEmpty()) {
-            m.replyTo()
-                    .tell(VmReply.failed(
-                            "",
-                            ready ? ErrorCode.CONFLICT : ErrorCode.REFUSED,
-                            ready
-                                    ? "volume " + m.volume() + " is of these VMs: " + String.join(", ", users)
-                                    : "host " + hostId + " is still starting: try again"));
-            return this;
+        if (ready) {
+            volumes.delete(m.volume(), m.replyTo()::tell);
+        } else {
+            m.replyTo().tell(starting(""));
         }
-        host.deleteVolume(m.volume()).whenComplete((done, failure) -> m.replyTo()
-                .tell(
-                        failure == null
-                                ? VmReply.done("")
-                                : VmReply.failed("", ErrorCode.INTERNAL, Causes.text(failure))));
+        return this;
+    }
+
+    private Behavior<Command> onVolumeOrder(VolumeOrder m) {
+        if (ready) {
+            volumes.take(m);
+        } else {
+            m.replyTo().tell(new VolumeOrder.Done(starting(""), null, null));
+        }
         return this;
     }
 
@@ -396,16 +397,21 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
             return this;
         }
+        String used = volumes.inTheWay(m.vm(), kept.record().spec().extras().volumes().stream().filter(volume -> !volume.readOnly()).toList());
+        if (!used.isEmpty()) {
+            m.replyTo().tell(BaseSaver.Saved.failed(used));
+            return this;
+        }
         CompletionStage<BaseSaver.Saved> saved = machine.isEmpty()
-                ? bases.saveDisks(kept.record())
-                : bases.save(kept.record(), machine.get(), moment(m, kept.record()));
+                ? bases.saveDisks(kept.record(), m.how())
+                : bases.save(kept.record(), machine.get(), moment(m, kept.record()), m.how());
         saved.whenComplete((done, failure) ->
                 m.replyTo().tell(failure == null ? done : BaseSaver.Saved.failed(Causes.text(failure))));
         return this;
     }
 
     private BaseSaver.Moment moment(SaveBase m, VmRecord vm) {
-        if (m.quiesce()) {
+        if (m.how().quiesce()) {
             return guests.agents().quiet(m.vm());
         }
         if (m.when().isEmpty()) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -42,6 +43,7 @@ final class HostVolumes {
     private static final String NEW = ".new-";
 
     private static final String GONE = ".gone-";
+    private static final String REPLACED = ".replaced-";
 
     private static final long BYTES_PER_MIB = 1 << 20;
 
@@ -74,13 +76,47 @@ final class HostVolumes {
     /**
      * A volume as a disk, made and formatted if it is not there, once no machine has it that would be in the way.
      *
-     * @throws IOException with a text for the user, also if it has another size than is asked for
+     * @throws IOException with a text for the user, also if it is smaller than is asked for
      */
     DiskFiles disk(VolumeMount volume) throws IOException {
-        Path files = made(volume);
-        Path delta = files.resolve(DELTA);
-        awaitFree(volume, delta);
-        return DiskFiles.of(layers(volume.name()), volume.serial(), volume.readOnly(), DiskLimit.NONE);
+        DiskLayers layers = free(volume);
+        long sizeMib = ExtentMap.open(layers.extents(layers.ground())).sizeBytes() / BYTES_PER_MIB;
+        if (volume.sizeMib() > sizeMib) {
+            throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, not " + volume.sizeMib()
+                    + ": enlarge it by 'stardust volume resize'");
+        }
+        return DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
+    }
+
+    /** Its layers, likewise, whatever its size. */
+    DiskLayers free(VolumeMount volume) throws IOException {
+        awaitFree(volume, made(volume).resolve(DELTA));
+        return layers(volume.name());
+    }
+
+    /**
+     * Lets a volume begin anew with its content, and zeros behind that up to its size. After a crash it is the old or the new one.
+     *
+     * @param replace whether it may be there
+     * @param ring takes the manifest of what has grown
+     */
+    void fill(VolumeMount volume, boolean replace, ChunkSink ring) throws IOException {
+        VolumeMount whole = volume;
+        if (volume.content() != null) {
+            Manifest content = ManifestStore.read(ChunkId.ofHex(volume.content()), chunks);
+            if (content.sizeBytes() < volume.sizeMib() * BYTES_PER_MIB) {
+                whole = volume.now(ManifestStore.write(content.sized(volume.sizeMib() * BYTES_PER_MIB), ring).hex());
+                ring.sync();
+            }
+        }
+        synchronized (this) {
+            Path files = folder.resolve(volume.name());
+            if (!replace && Files.exists(files)) {
+                throw new IOException("volume " + volume.name() + " was made by a VM meanwhile: choose another name");
+            }
+            make(whole, files);
+            resume(volume.name());
+        }
     }
 
     /** The layers of a volume that is there. */
@@ -94,13 +130,8 @@ final class HostVolumes {
         if (!Files.exists(files)) {
             make(volume, files);
         }
-        resume(volume.name()); // Also of one that is there: a node that was started anew has forgotten what was on
-        // its way.
-        long sizeBytes = ExtentMap.open(files.resolve(EXTENTS)).sizeBytes();
-        if (volume.sizeMib() != 0 && volume.sizeMib() * BYTES_PER_MIB != sizeBytes) {
-            throw new IOException("volume " + volume.name() + " has " + sizeBytes / BYTES_PER_MIB + " MiB, not "
-                    + volume.sizeMib() + ": leave its size out");
-        }
+        // Also of one that is there: a node that was started anew has forgotten what was on its way.
+        resume(volume.name());
         return files;
     }
 
@@ -118,8 +149,33 @@ final class HostVolumes {
                     .close();
         }
         NativeFile.syncDirectory(made);
-        Files.move(made, files, StandardCopyOption.ATOMIC_MOVE);
-        NativeFile.syncDirectory(folder);
+        if (Files.exists(files)) {
+            release(files);
+            Files.move(files, folder.resolve(REPLACED + volume.name()), StandardCopyOption.ATOMIC_MOVE);
+        }
+        try {
+            Files.move(made, files, StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(folder);
+        } finally {
+            settle(volume.name());
+        }
+    }
+
+    /** What has made way for another goes if that is there, and else takes its place again. */
+    private void settle(String volume) throws IOException {
+        Path replaced = folder.resolve(REPLACED + volume);
+        if (Files.exists(folder.resolve(volume))) {
+            discard(replaced, volume);
+        } else if (Files.exists(replaced)) {
+            Files.move(replaced, folder.resolve(volume), StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(folder);
+        }
+    }
+
+    private void release(Path files) {
+        if (arrivals != null) {
+            arrivals.release(files);
+        }
     }
 
     /** Goes on to bring what a volume lacks that did not begin empty. */
@@ -204,13 +260,14 @@ final class HostVolumes {
 
     /** Deletes a volume; one that is not there is deleted already. */
     synchronized void delete(String name) throws IOException {
-        Path files = folder.resolve(name);
+        release(folder.resolve(name));
+        discard(folder.resolve(name), name);
+    }
+
+    private void discard(Path files, String name) throws IOException {
         Path gone = folder.resolve(GONE + name);
         FileTree.delete(gone);
         if (Files.exists(files)) {
-            if (arrivals != null) {
-                arrivals.release(files);
-            }
             Files.move(files, gone, StandardCopyOption.ATOMIC_MOVE);
             NativeFile.syncDirectory(folder);
             FileTree.delete(gone);
@@ -221,6 +278,11 @@ final class HostVolumes {
     synchronized void removeLeftovers() throws IOException {
         if (!Files.isDirectory(folder)) {
             return;
+        }
+        try (DirectoryStream<Path> replaced = Files.newDirectoryStream(folder, REPLACED + "*")) {
+            for (Path each : replaced) {
+                settle(each.getFileName().toString().substring(REPLACED.length()));
+            }
         }
         try (DirectoryStream<Path> left = Files.newDirectoryStream(folder, "{" + NEW + "," + GONE + "}*")) {
             for (Path each : left) {

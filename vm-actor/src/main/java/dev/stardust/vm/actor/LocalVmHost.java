@@ -378,12 +378,16 @@ public final class LocalVmHost implements VmHost {
         return layers;
     }
 
+    HostVolumes volumes() {
+        return disks.volumes();
+    }
+
     Path folder(String vm) {
         return vms.resolve(vm);
     }
 
     /** Something that may block and fail. */
-    private interface Work<T> {
+    interface Work<T> {
         T get() throws IOException;
     }
 
@@ -391,7 +395,7 @@ public final class LocalVmHost implements VmHost {
         void run() throws IOException;
     }
 
-    private <T> CompletionStage<T> get(Work<T> work) {
+    <T> CompletionStage<T> get(Work<T> work) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
@@ -112,7 +113,7 @@ public final class SavedBoots {
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> goesOn = new CompletableFuture<>();
-        saver.save(first.record(), machine.get(), BaseSaver.Moment.now(() -> goesOn.complete(null)))
+        saver.save(first.record(), machine.get(), BaseSaver.Moment.now(() -> goesOn.complete(null)), Keeping.WHOLE)
                 .thenCompose(saved -> enter(first.key(), saved))
                 .whenComplete((done, failure) -> {
                     goesOn.complete(null);

@@ -47,6 +47,7 @@ public final class Kind<T> {
     public static final Kind<String> FIRST_READS = text("first-reads/");
 
     public static final Kind<VolumeEntry> VOLUMES = json("volumes/", VolumeEntry.class);
+    public static final Kind<VolumeSnapshot> VOLUME_SNAPSHOTS = json("volume-snapshots/", VolumeSnapshot.class);
 
     /** Settings of the cluster: {@link #DEFAULT_KERNEL}. */
     public static final Kind<String> SETTINGS = json("settings/", String.class);
@@ -70,6 +71,7 @@ public final class Kind<T> {
             BOOTS,
             FIRST_READS,
             VOLUMES,
+            VOLUME_SNAPSHOTS,
             SETTINGS);
 
     private final String prefix;

@@ -122,6 +122,14 @@ public final class Picture {
         return Optional.ofNullable(all(kind).get(name));
     }
 
+    /** That there is none of that kind and name. */
+    public ClusterException missing(Kind<?> kind, String what, String name) {
+        return new ClusterException(
+                ErrorCode.NOT_FOUND,
+                "there is no " + what + " " + name + ": see 'stardust " + what + " ls'"
+                        + EditDistance.hint(name, all(kind).keySet()));
+    }
+
     /** Holds while nobody has written, made or deleted it since. */
     public Compare unchanged(Kind<?> kind, String name) {
         Long at = revisions.get(kind.key(name));

@@ -20,9 +20,15 @@ import java.util.Objects;
  * @param parent the snapshot that the VM had come from or that was made of it before, or null
  * @param ownBytes what the chunk store had not before
  * @param pausedUs how long the guest stood still for it
+ * @param scheduled true if its VM's policy made it, and may remove it; else null
  */
 public record SnapshotEntry(
-        ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs) {
+        ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs, Boolean scheduled) {
+    /** One that somebody asked for. */
+    public SnapshotEntry(ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs) {
+        this(spec, made, message, parent, ownBytes, pausedUs, null);
+    }
+
     /** Whether it has memory, and not disks alone. */
     public boolean ran() {
         return spec.memory() != null;
@@ -30,7 +36,7 @@ public record SnapshotEntry(
 
     /** The same, with another parent. */
     public SnapshotEntry after(String other) {
-        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs);
+        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled);
     }
 
     /** The VM goes back to it. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.Map;
@@ -17,6 +18,7 @@ import java.util.Map;
  * @param passing true if it is removed once it has ended, or null
  * @param at the snapshot that it came from or that was made of it last, or null
  * @param first what it was made of before it went back to a snapshot, or null
+ * @param snapshots those that are made of it unasked, or null
  */
 public record VmEntry(
         ResolvedSpec spec,
@@ -27,17 +29,17 @@ public record VmEntry(
         Map<String, String> labels,
         Boolean passing,
         String at,
-        ResolvedSpec first) {
+        ResolvedSpec first, SnapshotPolicy snapshots) {
     /** One of which nobody notes anything. */
     public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command) {
-        this(spec, deployment, host, asked, command, null, null, null, null);
+        this(spec, deployment, host, asked, command, null, null, null, null, null);
     }
 
     /** What a file says of a VM. */
     public static VmEntry of(VmSpec said, ResolvedSpec spec, String deployment, String host) {
         Map<String, String> labels = said.labels().isEmpty() ? null : said.labels();
         return new VmEntry(
-                spec, deployment, host, digest(said), digest(said.workload()), labels, null, said.base(), null);
+                spec, deployment, host, digest(said), digest(said.workload()), labels, null, said.base(), null, said.snapshots());
     }
 
     private static String digest(Object spec) {
@@ -45,33 +47,38 @@ public record VmEntry(
     }
 
     public VmEntry with(ResolvedSpec other) {
-        return new VmEntry(other, deployment, host, asked, command, labels, passing, at, first);
+        return new VmEntry(other, deployment, host, asked, command, labels, passing, at, first, snapshots);
     }
 
     /** The same with these labels. */
     public VmEntry labelled(Map<String, String> others) {
-        return new VmEntry(spec, deployment, host, asked, command, others, passing, at, first);
+        return new VmEntry(spec, deployment, host, asked, command, others, passing, at, first, snapshots);
+    }
+
+    /** The same with that policy, or null for none. */
+    public VmEntry scheduled(SnapshotPolicy other) {
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other);
     }
 
     /** The same, removed once it has ended. */
     public VmEntry thatPasses() {
-        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first);
+        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots);
     }
 
     /** The same at that snapshot. */
     public VmEntry at(String snapshot) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, snapshot, first);
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots);
     }
 
     /** The same back at a snapshot. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
         ResolvedSpec made = first == null ? spec : first;
-        return new VmEntry(other, deployment, host, asked, command, labels, passing, snapshot, made);
+        return new VmEntry(other, deployment, host, asked, command, labels, passing, snapshot, made, snapshots);
     }
 
     /** The same as it was made. */
     public VmEntry asMade() {
-        return first == null ? this : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null);
+        return first == null ? this : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null, snapshots);
     }
 
     public String group() {

@@ -6,5 +6,16 @@ package dev.stardust.vm.catalog;
  *
  * @param host id of the host that has it
  * @param sizeMib its size in MiB
+ * @param origin the manifest of what it began with, or null for nothing
  */
-public record VolumeEntry(String host, int sizeMib) {}
+public record VolumeEntry(String host, int sizeMib, String origin) {
+    /** One that begins empty. */
+    public VolumeEntry(String host, int sizeMib) {
+        this(host, sizeMib, null);
+    }
+
+    /** The same of another size. */
+    public VolumeEntry sized(int mib) {
+        return new VolumeEntry(host, mib, origin);
+    }
+}

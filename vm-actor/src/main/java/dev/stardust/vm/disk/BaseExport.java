@@ -1,5 +1,7 @@
 package dev.stardust.vm.disk;
 
+import java.util.function.Function;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
@@ -30,6 +32,9 @@ public final class BaseExport {
     /** Writes RAM into the {@code folder} that it is asked for and freezes disks. */
     public static final String OP = "base.export";
 
+    /** Says to {@link #OP} that RAM is not wanted; a worker of an older version writes it all the same. */
+    public static final String DISKS_ALONE = "disksAlone";
+
     /** File name of the RAM, sparse, as long as the RAM. */
     public static final String MEMORY = "memory";
 
@@ -45,7 +50,7 @@ public final class BaseExport {
 
     /** The operation for a worker. */
     public static Map<String, WorkerOp> ops() {
-        return Map.of(OP, op(BaseExport::export), AHEAD, op(BaseExport::ahead));
+        return Map.of(OP, op(args -> args.path(DISKS_ALONE).asBoolean() ? (vm, folder, ends) -> freeze(vm, folder) : BaseExport::export), AHEAD, op(args -> BaseExport::ahead));
     }
 
     @FunctionalInterface
@@ -55,7 +60,7 @@ public final class BaseExport {
     }
 
     /** The machine's memory stays for as long as it is read, which ends soon when the machine is to end. */
-    private static WorkerOp op(Work work) {
+    private static WorkerOp op(Function<JsonNode, Work> work) {
         return (args, vm, events) -> {
             AtomicBoolean ends = new AtomicBoolean();
             CompletableFuture<Void> over = new CompletableFuture<>();
@@ -69,7 +74,7 @@ public final class BaseExport {
             return CompletableFuture.supplyAsync(() -> {
                         try {
                             Path folder = Path.of(args.path("folder").asText());
-                            return WorkerCodec.toTree(work.into(vm, folder, ends::get));
+                            return WorkerCodec.toTree(work.apply(args).into(vm, folder, ends::get));
                         } catch (IOException e) {
                             throw WorkerException.of("cannot write VM " + vm.name() + " out", e);
                         }
@@ -106,6 +111,11 @@ public final class BaseExport {
         DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
         memory.addTouched(pages);
         MemoryCopy.into(folder.resolve(MEMORY), memory, pages, ends);
+        return freeze(vm, folder);
+    }
+
+    private static Reply freeze(HostedMachine vm, Path folder) throws IOException {
+        Files.createDirectories(folder);
         List<MachineDisk> disks = DiskOps.writable(vm);
         int[] layers = new int[disks.size()];
         try {

@@ -105,6 +105,10 @@ final class VmFields {
                 in.text("hypervisor", "auto", HYPERVISOR, "auto, kvm or qemu").toUpperCase(Locale.ROOT));
         Workload workload = WorkloadFields.read(in);
         requireNoneHidden(in, extras, workload.guest());
+        SnapshotPolicy snapshots = SnapshotPolicy.read(in);
+        if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {
+            in.error("snapshots", "none can be made of a VM with a folder of its host or a BIOS: leave this out");
+        }
         in.finish();
         if (in.has("count") && name.length() + 1 + Integer.toString(count).length() > MAX_NAME_LENGTH) {
             in.error("name", "with -" + count + " added it is longer than " + MAX_NAME_LENGTH + " characters");
@@ -125,7 +129,7 @@ final class VmFields {
                 labels,
                 spread,
                 hypervisor,
-                workload);
+                workload, snapshots);
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
                         .mapToObj(i -> spec.named(name + "-" + i))

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import dev.stardust.vm.network.PortForward;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -18,6 +19,7 @@ import java.util.Map;
  * @param spread name of a group whose VMs should run on different hosts, or null
  * @param hypervisor what runs it
  * @param workload what runs in its guest, what is not given is the image's
+ * @param snapshots those that are made of it unasked, or null; no part of the digest by which a changed VM is known
  */
 public record VmSpec(
         String name,
@@ -32,11 +34,17 @@ public record VmSpec(
         Map<String, String> labels,
         String spread,
         Hypervisor hypervisor,
-        Workload workload) {
+        Workload workload,
+ @JsonIgnore SnapshotPolicy snapshots) {
     public VmSpec {
         disks = List.copyOf(disks);
         networks = List.copyOf(networks);
         labels = Collections.unmodifiableMap(new LinkedHashMap<>(labels));
+    }
+
+    /** One of which snapshots are made only when they are asked for. */
+    public VmSpec(String name, String base, int memoryMib, Cpus cpus, Boot boot, List<Disk> disks, List<Network> networks, Extras extras, boolean strict, Map<String, String> labels, String spread, Hypervisor hypervisor, Workload workload) {
+        this(name, base, memoryMib, cpus, boot, disks, networks, extras, strict, labels, spread, hypervisor, workload, null);
     }
 
     /**
@@ -81,6 +89,6 @@ public record VmSpec(
                 labels,
                 spread,
                 hypervisor,
-                workload);
+                workload, snapshots);
     }
 }

@@ -102,7 +102,7 @@ class HostVolumesTest {
     }
 
     @Test
-    void anotherSizeThanItHasIsRefused() throws IOException {
+    void aLargerSizeThanItHasIsRefused() throws IOException {
         volumes.disk(mount(false, 64));
         IOException other = assertThrows(IOException.class, () -> volumes.disk(mount(false, 65)));
         assertTrue(other.getMessage().contains("has 64 MiB"), other.getMessage());
@@ -118,6 +118,28 @@ class HostVolumesTest {
         volumes.removeLeftovers();
         try (var left = Files.list(data.resolve("volumes"))) {
             assertEquals(0, left.count());
+        }
+    }
+
+    @Test
+    void oneThatWasBeingReplacedIsTheOldOrTheNewOneAfterACrash() throws IOException {
+        volumes.disk(mount(false, 64));
+        Path replaced = data.resolve("volumes/.replaced-data");
+        Files.move(data.resolve("volumes/data"), replaced);
+        volumes.removeLeftovers();
+        assertEquals(64L * MIB, sizeBytes());
+
+        assertThrows(IOException.class, () -> volumes.fill(mount(false, 32), false, store));
+        volumes.fill(mount(false, 32), true, store);
+        Files.createDirectory(replaced);
+        volumes.removeLeftovers();
+        assertEquals(32L * MIB, sizeBytes());
+        assertFalse(Files.exists(replaced));
+    }
+
+    private long sizeBytes() throws IOException {
+        try (VolumeBlockBackend disk = open(volumes.disk(mount(true, 0)))) {
+            return disk.sizeBytes();
         }
     }
 }

@@ -1,0 +1,38 @@
+package dev.stardust.ops.cli;
+
+import picocli.CommandLine.Parameters;
+import java.util.stream.Stream;
+import java.util.stream.Collectors;
+import dev.stardust.ops.resource.Snapshots;
+import java.io.PrintWriter;
+import picocli.CommandLine.Command;
+import java.util.Objects;
+
+@Command(name = "diff", mixinStandardHelpOptions = true, description = "Shows which files were added (A), changed (C) and deleted (D) since a snapshot.")
+final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
+    @Parameters(index = "0", paramLabel = "SNAPSHOT")
+    private String snapshot;
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "LATER", description = "another snapshot (default: its VM as it is now)")
+    private String later;
+
+    @Override
+    Snapshots.Diff ask(ApiClient client) {
+        return Jobs.run(client, Snapshots.DIFF, new Snapshots.Compared(later), snapshot, state -> {}, snapshot);
+    }
+
+    @Override
+    void show(PrintWriter out, Snapshots.Diff diff) {
+        for (Snapshots.PartDiff part : diff.parts()) {
+            out.println(Printable.of(part.name()) + ": " + Units.bytes(part.changedBytes()) + " changed");
+            part.files().forEach(file -> out.println(line(file)));
+            part.notes().forEach(note -> out.println("  " + Printable.of(note)));
+        }
+    }
+
+    private static String line(Snapshots.FileDiff file) {
+        String kind = file.bytesBefore() == null ? "A " : file.bytesAfter() == null ? "D " : "C ";
+        String sizes = Stream.of(file.bytesBefore(), file.bytesAfter()).filter(Objects::nonNull).map(Units::bytes).collect(Collectors.joining(" -> "));
+        return kind + Printable.of(file.path()) + (file.path().endsWith("/") ? "" : "  " + sizes);
+    }
+}

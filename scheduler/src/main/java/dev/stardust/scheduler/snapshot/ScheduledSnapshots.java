@@ -1,0 +1,133 @@
+package dev.stardust.scheduler.snapshot;
+
+import org.slf4j.LoggerFactory;
+import java.time.Instant;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.HashMap;
+import org.slf4j.Logger;
+import dev.stardust.cluster.protocol.Causes;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.vm.actor.HostDesk;
+import java.util.Optional;
+import dev.stardust.vm.catalog.Picture;
+import java.util.Set;
+import java.util.function.Supplier;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.List;
+import java.util.function.Function;
+import dev.stardust.vm.catalog.Kind;
+import java.util.concurrent.ConcurrentHashMap;
+import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.actor.VmState;
+import java.util.Map;
+import java.util.ArrayList;
+import dev.stardust.vm.catalog.Catalog;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Makes the snapshots that policies ask for, one at a time on each host, and removes those that they keep no more. What is due follows
+ * from the snapshots that there are, so a new leader goes on where the last one was. Thread safe.
+ */
+public final class ScheduledSnapshots {
+    private static final Logger LOG = LoggerFactory.getLogger(ScheduledSnapshots.class);
+    private static final SnapshotDesk.Label LABEL = new SnapshotDesk.Label(null, "by its schedule", false, true);
+
+    /** So long at most a VM is left alone that has just started, is at rest, or could not be kept. */
+    private static final long REST_S = 60;
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final SnapshotDesk desk;
+    private final Supplier<Instant> clock;
+    private final Set<String> busyHosts = ConcurrentHashMap.newKeySet();
+    private final Map<String, Instant> restsUntil = new ConcurrentHashMap<>();
+
+    public ScheduledSnapshots(Catalog catalog, HostDesk hosts, Supplier<Instant> clock) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.clock = clock;
+        desk = new SnapshotDesk(catalog, hosts);
+    }
+
+    /** Begins what is due. */
+    public void tick() {
+        Set<String> busy = Set.copyOf(busyHosts); // Before the picture, which then has all that others have made.
+        Map<String, List<String>> due;
+        try {
+            due = dueByHost(catalog.now());
+        } catch (ClusterException e) {
+            LOG.warn("no snapshots are made by schedules: {}", e.getMessage());
+            return;
+        }
+        due.keySet().removeAll(busy);
+        due.forEach((host, vms) -> {
+            busyHosts.add(host);
+            inTurn(vms, vm -> make(host, vm)).whenComplete((done, failure) -> busyHosts.remove(host));
+        });
+    }
+
+    private Map<String, List<String>> dueByHost(Picture picture) {
+        Instant now = clock.get();
+        restsUntil.values().removeIf(now::isAfter);
+        Map<String, Map<String, Instant>> made = madeByVm(picture);
+        Map<String, List<String>> due = new HashMap<>();
+        picture.vms().forEach((vm, entry) -> {
+            if (entry.snapshots() != null
+                    && !restsUntil.containsKey(vm)
+                    && entry.snapshots().isDue(made.getOrDefault(vm, Map.of()).values(), now)) {
+                picture.find(Kind.PLACEMENTS, vm).ifPresent(at -> due.computeIfAbsent(at.host(), none -> new ArrayList<>()).add(vm));
+            }
+        });
+        due.keySet().retainAll(picture.living());
+        return due;
+    }
+
+    private static Map<String, Map<String, Instant>> madeByVm(Picture picture) {
+        Map<String, Map<String, Instant>> made = new HashMap<>();
+        picture.all(Kind.SNAPSHOTS).forEach((name, entry) -> {
+            if (entry.scheduled() != null) {
+                made.computeIfAbsent(entry.spec().name(), none -> new HashMap<>()).put(name, Instant.parse(entry.made()));
+            }
+        });
+        return made;
+    }
+
+    /** Old ones go only once a new one is there. */
+    private CompletionStage<?> make(String host, String vm) {
+        SnapshotPolicy policy = policyOf(vm).orElse(null);
+        if (policy == null) {
+            return CompletableFuture.completedStage(null);
+        }
+        long restS = Math.min(REST_S, policy.everyS());
+        restsUntil.put(vm, clock.get().plusSeconds(restS));
+        long settledMs = clock.get().minusSeconds(restS).toEpochMilli();
+        return hosts.look(host, vm)
+                .thenCompose(view -> view.filter(is -> is.in(VmState.RUNNING) && is.sinceMs() <= settledMs).isEmpty()
+                        ? CompletableFuture.<Void>completedStage(null)
+                        : desk.create(vm, policy.how(), LABEL)
+                                .thenCompose(made -> catalog.current())
+                                .thenCompose(picture -> inTurn(expired(picture, vm), desk::remove)))
+                .exceptionally(failure -> {
+                    LOG.warn("the schedule of snapshots of VM {} is not kept: {}", vm, Causes.text(failure));
+                    return null;
+                });
+    }
+
+    private Optional<SnapshotPolicy> policyOf(String vm) {
+        return catalog.now().find(Kind.VMS, vm).map(VmEntry::snapshots);
+    }
+
+    private List<String> expired(Picture picture, String vm) {
+        return policyOf(vm)
+                .map(policy -> policy.expired(madeByVm(picture).getOrDefault(vm, Map.of()), clock.get()))
+                .orElse(List.of());
+    }
+
+    private static CompletionStage<Void> inTurn(List<String> names, Function<String, CompletionStage<?>> work) {
+        CompletionStage<Void> all = CompletableFuture.completedStage(null);
+        for (String name : names) {
+            all = all.thenCompose(before -> work.apply(name).thenRun(() -> {}));
+        }
+        return all;
+    }
+}

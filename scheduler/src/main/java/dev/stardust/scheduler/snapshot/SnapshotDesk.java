@@ -1,0 +1,169 @@
+package dev.stardust.scheduler.snapshot;
+
+import java.time.Instant;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.actor.HostActor;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.List;
+import java.time.temporal.ChronoUnit;
+import dev.stardust.vm.catalog.Kind;
+import java.util.Map;
+import dev.stardust.cluster.registry.Compare;
+import java.util.ArrayList;
+import dev.stardust.vm.catalog.Catalog;
+
+/** Has hosts keep VMs as they are, and the registry name and forget what was kept. */
+public final class SnapshotDesk {
+    /** Disks may be large. */
+    public static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
+
+    private static final int LONGEST_NAME = 40;
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+
+    public SnapshotDesk(Catalog catalog, HostDesk hosts) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+    }
+
+    /**
+     * What is noted of a snapshot.
+     *
+     * @param name null for its VM's with a number
+     * @param first whether it begins a tree, whatever came before it
+     * @param scheduled whether its VM's policy may remove it
+     */
+    public record Label(String name, String message, boolean first, boolean scheduled) {}
+
+    /** The snapshot of that name; fails with NOT_FOUND. */
+    public static SnapshotEntry find(Picture picture, String name) {
+        return picture.find(Kind.SNAPSHOTS, name).orElseThrow(() -> picture.missing(Kind.SNAPSHOTS, "snapshot", name));
+    }
+
+    /** No two saved moments have the same name. */
+    public static void requireNew(Picture picture, String base) {
+        for (Kind<?> kind : List.of(Kind.BASES, Kind.SNAPSHOTS)) {
+            if (picture.all(kind).containsKey(base)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "there is a " + (kind == Kind.BASES ? "base " : "snapshot ") + base
+                                + " already: VMs may rest on it; use another name");
+            }
+        }
+    }
+
+    /** Makes one; gives it with its name. */
+    public CompletionStage<Map.Entry<String, SnapshotEntry>> create(String vm, Keeping how, Label label) {
+        return catalog.current().thenCompose(picture -> {
+            if (label.name() != null) {
+                requireNew(picture, label.name());
+            }
+            return keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved));
+        });
+    }
+
+    /** Has its host keep a VM as it is now; nothing names that yet. */
+    public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
+        String host = picture.requireAlive(vm);
+        requireKeeps(picture, host);
+        return hosts.<BaseSaver.Saved>ask(
+                        host, SAVE_TIMEOUT, "keeping VM " + vm + " as it is", told -> new HostActor.SaveBase(vm, vm, "", how, told))
+                .thenApply(saved -> {
+                    if (!saved.error().isEmpty()) {
+                        throw new ClusterException(ErrorCode.REFUSED, saved.error());
+                    }
+                    return new BaseSaver.Saved(saved.entry(), sized(picture, saved.spec()), saved.storedBytes(), saved.pausedUs(), "");
+                });
+    }
+
+    /** Refuses a host that would not understand. */
+    public static void requireKeeps(Picture picture, String host) {
+        if (!picture.hosts().get(host).savesVms()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + picture.hostName(host) + " runs an older Stardust, which keeps no snapshots: upgrade it first");
+        }
+    }
+
+    /** Volumes may have grown since their VM was made; what is only read is taken as large as it will be. */
+    private static ResolvedSpec sized(Picture picture, ResolvedSpec vm) {
+        return vm.withVolumes(vm.extras().volumes().stream()
+                .map(mount -> picture.find(Kind.VOLUMES, mount.name()).map(volume -> mount.sized(mount.readOnly() ? 0 : volume.sizeMib())).orElse(mount))
+                .toList());
+    }
+
+    private CompletionStage<Map.Entry<String, SnapshotEntry>> enter(String vm, Label label, BaseSaver.Saved saved) {
+        return catalog.change("naming a snapshot of VM " + vm, picture -> {
+            String name = label.name() == null ? next(picture, vm) : label.name();
+            requireNew(picture, name);
+            VmEntry now = picture.vms().get(vm);
+            String before = now == null || label.first() ? null : now.at();
+            SnapshotEntry entry = new SnapshotEntry(
+                    saved.spec(),
+                    Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
+                    label.message(),
+                    before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
+                    saved.storedBytes(),
+                    saved.pausedUs(),
+                    label.scheduled() ? true : null);
+            List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
+            if (now != null) {
+                then.add(Kind.VMS.put(vm, now.at(name)));
+            }
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name), picture.unchanged(Kind.VMS, vm)),
+                    then,
+                    Map.entry(name, entry));
+        });
+    }
+
+    /** The VM's name with a number above those that it has: an old one that was removed does not come to mean a new one. */
+    private static String next(Picture picture, String vm) {
+        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
+        long number = 0;
+        for (String name : all.keySet()) {
+            String end = name.substring(name.lastIndexOf('-') + 1);
+            if (end.matches("[0-9]{1,9}") && name.equals(numbered(vm, Long.parseLong(end)))) {
+                number = Math.max(number, Long.parseLong(end));
+            }
+        }
+        String name;
+        do {
+            name = numbered(vm, ++number);
+        } while (all.containsKey(name) || picture.all(Kind.BASES).containsKey(name));
+        return name;
+    }
+
+    private static String numbered(String vm, long number) {
+        String end = "-" + number;
+        return vm.substring(0, Math.min(vm.length(), LONGEST_NAME - end.length())) + end;
+    }
+
+    /** Forgets one; what came of it is then of what came before it. */
+    public CompletionStage<String> remove(String name) {
+        return catalog.change("removing snapshot " + name, picture -> {
+            SnapshotEntry gone = find(picture, name);
+            List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.SNAPSHOTS, name)));
+            List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.delete(name)));
+            picture.all(Kind.SNAPSHOTS).forEach((other, entry) -> {
+                if (name.equals(entry.parent())) {
+                    when.add(picture.unchanged(Kind.SNAPSHOTS, other));
+                    then.add(Kind.SNAPSHOTS.put(other, entry.after(gone.parent())));
+                }
+            });
+            return new Change<>(when, then, name);
+        });
+    }
+}

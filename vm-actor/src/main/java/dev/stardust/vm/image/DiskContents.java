@@ -1,0 +1,60 @@
+package dev.stardust.vm.image;
+
+import java.io.IOException;
+import dev.stardust.chunk.format.BadArchiveException;
+import java.util.function.Consumer;
+import java.util.List;
+import dev.stardust.chunk.format.ExtFiles;
+import java.util.SortedMap;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.TreeMap;
+
+/** What is on a raw disk, as far as it is ext2, 3 or 4. */
+public final class DiskContents {
+    private DiskContents() {}
+
+    /** Whether it is one such file system, without a partition table. */
+    public static boolean isExt(Path file) throws IOException {
+        try (RawDisk disk = RawDisk.open(file)) {
+            return FileSystem.of(disk, Partition.whole(disk)).isExt();
+        }
+    }
+
+    /**
+     * Its files; the paths of those in a partition begin with its number and a colon.
+     *
+     * @param notes is told what is left out
+     */
+    public static SortedMap<String, ExtFiles.Stamp> files(Path file, Path work, Consumer<String> notes) throws IOException {
+        if (isExt(file)) {
+            return ExtFiles.stamps(file, 0, work);
+        }
+        try (RawDisk disk = RawDisk.open(file)) {
+            List<Partition> readable = new ArrayList<>();
+            for (Partition part : PartitionTable.read(disk)) {
+                FileSystem found = FileSystem.of(disk, part);
+                if (found.isExt()) {
+                    readable.add(part);
+                } else if (!found.type().isEmpty()) {
+                    notes.accept("files in " + found.type() + " are not compared");
+                }
+            }
+            if (readable.isEmpty()) {
+                throw new BadArchiveException("there is no ext2, 3 or 4 in it");
+            }
+            SortedMap<String, ExtFiles.Stamp> all = new TreeMap<>();
+            long characters = 0;
+            for (Partition part : readable) {
+                for (var each : ExtFiles.stamps(file, part.startByte(), work).entrySet()) {
+                    all.put(part.number() + ":" + each.getKey(), each.getValue());
+                    characters += each.getKey().length();
+                }
+                if (all.size() > ExtFiles.MOST_STAMPS || characters > ExtFiles.MOST_PATH_CHARACTERS) {
+                    throw new BadArchiveException("its partitions have too many files together");
+                }
+            }
+            return all;
+        }
+    }
+}

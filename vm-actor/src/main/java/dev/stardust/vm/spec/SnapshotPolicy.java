@@ -1,0 +1,81 @@
+package dev.stardust.vm.spec;
+
+import java.util.Collection;
+import java.time.Instant;
+import java.util.Comparator;
+import java.time.Duration;
+import java.util.Set;
+import java.util.HashSet;
+import java.util.List;
+import java.time.temporal.ChronoUnit;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.ArrayList;
+
+/**
+ * Snapshots that the cluster makes of a VM by itself, and which of them stay: each that one of the rules keeps.
+ *
+ * @param keepLast the newest so many
+ * @param keepHourly the newest of each of the last so many hours that have one
+ * @param keepDaily the same of days, by UTC
+ */
+public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keepDaily, Keeping how) {
+    private static final Pattern EVERY = Pattern.compile("hourly|daily|[1-9][0-9]{0,3} ?[smhd]");
+    private static final Pattern INCLUDE = Pattern.compile("all|disks");
+    private static final int MOST_KEPT = 1_000;
+    private static final int USUALLY_KEPT = 3;
+
+    /** That of a VM, or null; what is wrong is noted in the reader. */
+    static SnapshotPolicy read(FieldReader vm) {
+        Node node = vm.map("snapshots");
+        if (node == null) {
+            return null;
+        }
+        FieldReader in = new FieldReader(vm.errors(), vm.path("snapshots"), node);
+        String every = in.requiredText("every", EVERY, "a time like 30m, 6h or 1d");
+        SnapshotPolicy policy = new SnapshotPolicy(
+                every.isEmpty() ? 0 : period(every).toSeconds(),
+                in.wholeNumber("keepLast", USUALLY_KEPT, 1, MOST_KEPT),
+                in.wholeNumber("keepHourly", 0, 0, MOST_KEPT),
+                in.wholeNumber("keepDaily", 0, 0, MOST_KEPT),
+                new Keeping(
+                        in.flag("quiesce", false),
+                        in.text("include", "all", INCLUDE, "all or disks").equals("disks"),
+                        in.wholeNumber("level", 0, 1, Keeping.HIGHEST_LEVEL)));
+        in.finish();
+        return policy;
+    }
+
+    private static Duration period(String text) {
+        return switch (text) {
+            case "hourly" -> Duration.ofHours(1);
+            case "daily" -> Duration.ofDays(1);
+            default -> Duration.parse((text.endsWith("d") ? "P" : "PT") + text.replace(" ", ""));
+        };
+    }
+
+    /** Whether another is to be made. One from the future, by a clock that was wrong, holds none up. */
+    public boolean isDue(Collection<Instant> made, Instant now) {
+        return made.stream().noneMatch(at -> Duration.between(at, now).abs().toSeconds() < everyS);
+    }
+
+    /** The names of those that no rule keeps; those from the future take no other's place. */
+    public List<String> expired(Map<String, Instant> made, Instant now) {
+        List<String> newestFirst = made.keySet().stream()
+                .filter(name -> !made.get(name).isAfter(now))
+                .sorted(Comparator.<String, Instant>comparing(made::get).reversed())
+                .toList();
+        Set<Instant> hours = new HashSet<>();
+        Set<Instant> days = new HashSet<>();
+        List<String> expired = new ArrayList<>();
+        for (int i = 0; i < newestFirst.size(); i++) {
+            Instant at = made.get(newestFirst.get(i));
+            boolean ofHour = hours.size() < keepHourly && hours.add(at.truncatedTo(ChronoUnit.HOURS));
+            boolean ofDay = days.size() < keepDaily && days.add(at.truncatedTo(ChronoUnit.DAYS));
+            if (i >= keepLast && !ofHour && !ofDay) {
+                expired.add(newestFirst.get(i));
+            }
+        }
+        return expired;
+    }
+}
