@@ -47,6 +47,13 @@ static bool become(const char *program, char **arguments, char **variables) {
     return false;
 }
 
+static void take_name(void) {
+    const char *host = cmdline_word("stardust.host");
+    if (host != NULL && sethostname(host, strlen(host)) < 0) {
+        dprintf(2, "stardust-agent: cannot set the host's name %s: %s\n", host, strerror(errno));
+    }
+}
+
 /* Beside the initrd of an image. */
 static bool boot_beside(char **arguments, char **variables) {
     char number[16];
@@ -61,6 +68,8 @@ static bool boot_beside(char **arguments, char **variables) {
     if (program < 0 || proc < 0) {
         dprintf(2, "stardust-agent: cannot stay beside this initrd: %s\n", strerror(errno));
     } else {
+        cmdline_read(proc);
+        take_name();
         snprintf(number, sizeof number, "%d", proc);
         leave_agent(program, number);
         close(proc);
@@ -129,10 +138,7 @@ static bool boot_own(char **arguments, char **variables) {
     if (!root_mount() || !root_switch()) {
         return false;
     }
-    const char *host = cmdline_word("stardust.host");
-    if (host != NULL && sethostname(host, strlen(host)) < 0) {
-        dprintf(2, "stardust-agent: cannot set the host's name %s: %s\n", host, strerror(errno));
-    }
+    take_name();
     const char *init = cmdline_word("stardust.init");
     bool other = init != NULL && *init == '/';
     if (other) {

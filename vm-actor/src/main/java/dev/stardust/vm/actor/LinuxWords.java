@@ -34,7 +34,8 @@ public final class LinuxWords {
             add(words, "rdinit=", "/stardust-agent");
             add(words, "root=", linux.root());
             add(words, "rootfstype=", linux.rootType());
-            add(words, "ro", "");
+            // The agent writes to the root before the init would make it writable, and without an fstab none does.
+            add(words, spec.disks().get(0).readOnly() ? "ro" : "rw", "");
         } else {
             add(words, "stardust.root=", linux.root());
             add(words, "stardust.rootfstype=", linux.rootType());

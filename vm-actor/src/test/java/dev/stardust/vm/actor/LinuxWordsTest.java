@@ -54,7 +54,7 @@ class LinuxWordsTest {
     @Test
     void anImagesOwnInitrdIsEnteredByTheAgentAndFindsTheRootItself() {
         assertEquals(
-                FIRST + "rdinit=/stardust-agent root=/dev/vda rootfstype=ext4 ro stardust.ip=dhcp",
+                FIRST + "rdinit=/stardust-agent root=/dev/vda rootfstype=ext4 rw stardust.ip=dhcp",
                 LinuxWords.of(spec(FILE, "/sbin/init", "", "", false), LinuxWords.DHCP));
     }
 
