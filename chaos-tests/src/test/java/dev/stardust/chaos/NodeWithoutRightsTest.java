@@ -50,7 +50,8 @@ class NodeWithoutRightsTest {
                     .last()
                     .filter(beat -> beat.n() > 3)
                     .isPresent());
-            assertTrue(cli.run("inspect", "web").ok().out().contains("network 0"));
+            String shown = cli.run("inspect", "web").ok().out();
+ assertTrue(shown.contains("network 0"), shown);
             assertTrue(listens(host), "the forwarded port leads nowhere");
             assertEquals("", External.run(10, List.of("ip", "-n", host.name(), "link", "show", "type", "bridge")));
 

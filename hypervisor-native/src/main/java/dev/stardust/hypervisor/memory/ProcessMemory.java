@@ -41,6 +41,15 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
         return new ProcessMemory(bytes[0], bytes[1]);
     }
 
+    /** Nothing of a process that has ended, or lets nobody look into it, as passt does. */
+    public static ProcessMemory orNone(long pid) {
+        try {
+            return of(pid);
+        } catch (IOException e) {
+            return NONE;
+        }
+    }
+
     /** What one guest's RAM takes in this process. */
     public static long here(GuestMemory guest) throws IOException {
         long[] bytes = new long[1];

@@ -80,10 +80,10 @@ final class VmNetworks {
     }
 
     /** Bytes that the programs take which make them. */
-    long memory(String vm) throws IOException {
+    long memory(String vm) {
         long bytes = 0;
         for (ProcessHandle program : network.programs(vm)) {
-            bytes += ProcessMemory.of(program.pid()).otherBytes();
+            bytes += ProcessMemory.orNone(program.pid()).otherBytes();
         }
         return bytes;
     }

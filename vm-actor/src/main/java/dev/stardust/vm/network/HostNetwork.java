@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.chunk.file.ProcessUser;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -164,9 +165,10 @@ public final class HostNetwork implements AutoCloseable {
                 firewall.look(nic.bridge(), nic.behindNat());
             }
             requireTaps(TUN);
+            // Workers have no capabilities, and some kernels let them open only a tap that is their user's.
             runner.run(
                     List.of("ip", "-batch", "-"),
-                    "tuntap add dev " + nic.tap() + " mode tap vnet_hdr\n" + "link set dev " + nic.tap() + " address "
+                    "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev " + nic.tap() + " address "
                             + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge() + " up\n");
             ports.open(nic, true);
             return nic;

@@ -16,30 +16,22 @@ public record HostMemory(long guestBytes, long hypervisorBytes, long workerBytes
     /** Looks at these workers and what they started, one after the other. */
     static HostMemory of(Collection<Long> workers) {
         long self = ProcessHandle.current().pid();
-        ProcessMemory node = of(self);
+        ProcessMemory node = ProcessMemory.orNone(self);
         ProcessMemory workersOwn = ProcessMemory.NONE;
         ProcessMemory qemus = ProcessMemory.NONE;
         for (long worker : workers) {
             if (worker == self) {
                 continue; // A thread of this process, whose memory is known.
             }
-            workersOwn = workersOwn.plus(of(worker));
+            workersOwn = workersOwn.plus(ProcessMemory.orNone(worker));
             for (ProcessHandle qemu : ProcessHandle.of(worker).stream()
                     .flatMap(ProcessHandle::children)
                     .toList()) {
-                qemus = qemus.plus(of(qemu.pid()));
+                qemus = qemus.plus(ProcessMemory.orNone(qemu.pid()));
             }
         }
         long guests = node.guestBytes() + workersOwn.guestBytes() + qemus.guestBytes();
         return new HostMemory(guests, qemus.otherBytes(), workersOwn.otherBytes(), node.otherBytes());
     }
 
-    /** Nothing of a process that has ended. */
-    private static ProcessMemory of(long pid) {
-        try {
-            return ProcessMemory.of(pid);
-        } catch (IOException e) {
-            return ProcessMemory.NONE;
-        }
-    }
 }
