@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.ring.RingTier;
 import java.io.IOException;
 import dev.stardust.vm.spec.Keeping;
@@ -89,7 +90,9 @@ final class DiffRoutes {
     }
 
     private PartDiff part(String name, ChunkId before, ChunkId after, RingTier ring) throws IOException {
-        long bytes = ManifestStore.read(after, ring).bytesOtherThan(ManifestStore.read(before, ring));
+        Manifest was = ManifestStore.read(before, ring);
+        Manifest is = ManifestStore.read(after, ring);
+        long bytes = Math.max(is.bytesOtherThan(was), was.bytesOtherThan(is));
         Set<String> notes = new TreeSet<>();
         List<FileDiff> files = List.of();
         if (!name.equals(MEMORY) && !before.equals(after)) {

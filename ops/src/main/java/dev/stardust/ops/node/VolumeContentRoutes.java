@@ -101,7 +101,7 @@ final class VolumeContentRoutes {
 
     private CompletionStage<VolumeOrder.Done> ask(Picture picture, Verb verb, String name, VolumeEntry volume, String content) {
         requireHost(picture, volume.host());
-        return node.get().hostDesk().ask(volume.host(), SnapshotDesk.SAVE_TIMEOUT, "working on volume " + name,
+        return node.get().snapshots().ask(picture, volume.host(), "working on volume " + name,
                 told -> new VolumeOrder(verb, name, volume.sizeMib(), content, told));
     }
 
@@ -115,7 +115,6 @@ final class VolumeContentRoutes {
             throw new ClusterException(ErrorCode.REFUSED,
                     "the volume's host " + picture.hostName(host) + " " + picture.stateOf(host).words() + ": try again once that is back");
         }
-        SnapshotDesk.requireKeeps(picture, host);
     }
 
     private CompletionStage<Moment> snapshot(String volume, String wanted) {
@@ -184,6 +183,8 @@ final class VolumeContentRoutes {
         }
         String host = wanted == null ? node.get().identity().hostId() : picture.hostNamed(wanted);
         requireHost(picture, host);
+        // An older leader would write the entry again without what it began with.
+        picture.living().forEach(each -> SnapshotDesk.requireKeeps(picture, each));
         return host;
     }
 
@@ -192,17 +193,14 @@ final class VolumeContentRoutes {
         return catalog()
                 .change("making volume " + name, now -> {
                     VolumeRoutes.requireNew(now, name);
-                    return put(now, name, volume);
+                    return put(now, name, volume.filled(false));
                 })
                 .thenCompose(made -> ask(picture, Verb.MAKE, name, volume, volume.origin())
-                        .thenApply(VolumeContentRoutes::kept)
-                        .handle((content, failure) -> {
-                            if (failure != null) {
+                        .thenCompose(done -> grown(name, done, volume.sizeMib()))
+                        .exceptionally(failure -> {
                                 throw new ClusterException(ErrorCode.REFUSED,
                                         "volume " + name + " has not got its content (" + Causes.text(failure)
                                                 + "): 'stardust volume reset " + name + "' tries again");
-                            }
-                            return made;
                         }));
     }
 
@@ -273,7 +271,7 @@ final class VolumeContentRoutes {
         done.reply().orThrow();
         return catalog().change("noting the size of volume " + name, picture -> {
             VolumeEntry volume = VolumeRoutes.find(picture, name);
-            return put(picture, name, volume.sized(Math.max(sizeMib, volume.sizeMib())));
+            return put(picture, name, volume.sized(Math.max(sizeMib, volume.sizeMib())).filled(true));
         });
     }
 }

@@ -117,7 +117,7 @@ public final class Snapshots {
     /**
      * The memory, a disk or a volume.
      *
-     * @param changedBytes of the chunks that are other ones now
+     * @param changedBytes of the chunks that came, or of those that went if that is more
      * @param files the first 10,000 that changed, by their paths
      * @param notes what is left out
      */

@@ -70,7 +70,7 @@ public final class DeploymentPlan {
         this.picture = picture;
         this.deployment = deployment;
         this.options = options;
-        this.volumes = new VolumePlan(picture.volumes(), wanted, options.back());
+        this.volumes = new VolumePlan(picture, wanted, options.back());
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.VmEntry;
@@ -13,6 +14,7 @@ import java.util.function.IntFunction;
 
 /** The volumes of a deployment's VMs. Pure. */
 final class VolumePlan {
+    private final Picture picture;
     private final Map<String, VolumeEntry> there;
     private final Map<String, Integer> sizesMib = new TreeMap<>();
     private final List<VmEntry> vms = new ArrayList<>();
@@ -20,12 +22,12 @@ final class VolumePlan {
     /**
      * Plans.
      *
-     * @param there the volumes that there are
      * @param back whether the VMs go back to what they were: volumes may have grown since, and those that go back too are as large as then
      * @throws ClusterException CONFLICT when a VM wants another size than a volume has
      */
-    VolumePlan(Map<String, VolumeEntry> there, List<VmEntry> wanted, boolean back) {
-        this.there = there;
+    VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
+        this.picture = picture;
+ there = picture.volumes();
         there.forEach((name, volume) -> sizesMib.put(name, volume.sizeMib()));
         wanted.forEach(vm -> takeSizes(vm, back));
         wanted.forEach(vm -> vms.add(sized(vm)));
@@ -33,12 +35,16 @@ final class VolumePlan {
 
     private void takeSizes(VmEntry vm, boolean back) {
         for (VolumeMount volume : vm.spec().extras().volumes()) {
+            requireFilled(volume.name());
             int wanted = volume.sizeMib();
             if (wanted == 0) {
                 continue;
             }
             int has = sizesMib.computeIfAbsent(volume.name(), name -> wanted);
             if (back && volume.content() != null && !volume.readOnly()) {
+                if (wanted < has) {
+                    requireAlone(vm.spec().name(), volume);
+                }
                 sizesMib.put(volume.name(), wanted);
             } else if (has != wanted && !back) {
                 throw new ClusterException(
@@ -47,6 +53,18 @@ final class VolumePlan {
                                 + " MiB, but that has " + has + ": leave its size out");
             }
         }
+    }
+
+    private void requireFilled(String volume) {
+        if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
+            throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " has not got its content yet: if its copy broke off, 'stardust volume reset " + volume + "' tries again");
+        }
+    }
+
+    private void requireAlone(String vm, VolumeMount volume) {
+        picture.usersOf(volume.name()).stream().filter(other -> !other.equals(vm)).findFirst().ifPresent(other -> {
+            throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume.name() + " would shrink back to " + volume.sizeMib() + " MiB, and VM " + other + " has it too: remove that VM first");
+        });
     }
 
     private VmEntry sized(VmEntry vm) {

@@ -1,5 +1,9 @@
 package dev.stardust.scheduler.snapshot;
 
+import org.apache.pekko.actor.typed.ActorRef;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.time.Instant;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.catalog.VmEntry;
@@ -26,7 +30,9 @@ import dev.stardust.vm.catalog.Catalog;
 /** Has hosts keep VMs as they are, and the registry name and forget what was kept. */
 public final class SnapshotDesk {
     /** Disks may be large. */
-    public static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
+    private static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
+
+    private static final Duration LOOK_EVERY = Duration.ofSeconds(5);
 
     private static final int LONGEST_NAME = 40;
 
@@ -77,15 +83,30 @@ public final class SnapshotDesk {
     /** Has its host keep a VM as it is now; nothing names that yet. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
-        requireKeeps(picture, host);
-        return hosts.<BaseSaver.Saved>ask(
-                        host, SAVE_TIMEOUT, "keeping VM " + vm + " as it is", told -> new HostActor.SaveBase(vm, vm, "", how, told))
+        return this.<BaseSaver.Saved>ask(picture, host, "keeping VM " + vm + " as it is", told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
                     return new BaseSaver.Saved(saved.entry(), sized(picture, saved.spec()), saved.storedBytes(), saved.pausedUs(), "");
                 });
+    }
+
+    /** Asks a living host for what may take hours; fails soon when its node dies or begins anew, and so will never answer. */
+    public <R> CompletionStage<R> ask(Picture picture, String host, String what, Function<ActorRef<R>, HostActor.Command> message) {
+        requireKeeps(picture, host);
+        CompletableFuture<R> answer = hosts.ask(host, SAVE_TIMEOUT, what, message).toCompletableFuture();
+        failWithNode(picture, host, what, answer);
+        return answer;
+    }
+
+    private void failWithNode(Picture asked, String host, String what, CompletableFuture<?> answer) {
+        if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
+            answer.completeExceptionally(new ClusterException(
+                    ErrorCode.REFUSED, "host " + asked.hostName(host) + " went away while " + what + ": try again once it is back"));
+        } else if (!answer.isDone()) {
+            CompletableFuture.delayedExecutor(LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS).execute(() -> failWithNode(asked, host, what, answer));
+        }
     }
 
     /** Refuses a host that would not understand. */

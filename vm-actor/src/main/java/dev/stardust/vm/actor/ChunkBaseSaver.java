@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.chunk.chunk.Blake3;
@@ -120,7 +121,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                         k -> k.layers() == null ? CompletableFuture.completedStage(k) : flushed(machine, k))
                 .thenApplyAsync(k -> store(vm, k, how), blocking);
         // The base is there before the disks have given back what is in it, or have all to themselves again.
-        saved.handle((done, failure) -> kept.thenCompose(k -> tidied(vm.name(), machine, k, done)))
+        saved.handle((done, failure) -> kept.thenCompose(k -> tidied(vm.spec(), machine, k, done)))
                 .thenCompose(stage -> stage)
                 .whenCompleteAsync(
                         (all, failure) -> {
@@ -158,7 +159,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                     copying.remove(vm.name(), going);
                     going.complete(null);
                 })
-                .thenComposeAsync(exported -> secured(vm.name(), machine, exported), blocking)
+                .thenComposeAsync(exported -> secured(vm.spec(), machine, exported), blocking)
                 .whenComplete((done, failure) -> moment.safe().run());
     }
 
@@ -173,12 +174,12 @@ public final class ChunkBaseSaver implements BaseSaver {
         return FrozenDisks.flush(machine).thenApply(done -> kept);
     }
 
-    private CompletionStage<?> tidied(String vm, RemoteMachine machine, Kept kept, Saved saved) {
+    private CompletionStage<?> tidied(ResolvedSpec vm, RemoteMachine machine, Kept kept, Saved saved) {
         if (kept.layers() == null) {
             return CompletableFuture.completedStage(null);
         }
         return saved == null
-                ? FrozenDisks.thaw(vm, machine, kept.layers())
+                ? FrozenDisks.thaw(vm.name(), machine, kept.layers())
                 : disks.lieOn(vm, machine, kept.layers(), saved.roots());
     }
 
@@ -291,17 +292,22 @@ public final class ChunkBaseSaver implements BaseSaver {
             HostVolumes volumes = host.volumes();
             VolumeMount wanted = new VolumeMount(order.volume(), "", read, order.sizeMib()).now(order.content());
             ChunkTier ring = chunks.tier();
-            boolean keeps = order.verb() == VolumeOrder.Verb.KEEP || order.verb() == VolumeOrder.Verb.GROW;
-            if (keeps) {
-                wanted = wanted.now(disks.seal(volumes.free(wanted), ring).hex());
-                ring.sync();
-                chunks.store().sync();
+            if (order.verb() == VolumeOrder.Verb.MAKE) {
+                volumes.fill(wanted, false, ring);
+                return order.content();
             }
-            if (!read) {
-                // Also what was only kept: on its chunks it takes its room once, and the next time nothing is read.
-                volumes.fill(wanted, order.verb() != VolumeOrder.Verb.MAKE, ring);
+            NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
+            try (held) {
+                if (order.verb() != VolumeOrder.Verb.REPLACE) {
+                    wanted = wanted.now(disks.seal(volumes.layers(order.volume()), ring).hex());
+                    ring.sync();
+                }
+                if (!read) {
+                    // Also what was only kept: on its chunks it takes its room once.
+                    volumes.fill(wanted, true, ring);
+                }
+                return wanted.content();
             }
-            return wanted.content();
         });
     }
 
@@ -311,10 +317,10 @@ public final class ChunkBaseSaver implements BaseSaver {
         ResolvedSpec spec = vm.spec();
         List<Integer> layers = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
-            layers.add(disk.readOnly() ? 0 : disks.freeze(vm.name(), layers.size()));
+            layers.add(disk.readOnly() ? 0 : disks.freeze(vm.spec(), layers.size()));
         }
         for (VolumeMount volume : spec.extras().volumes()) {
-            layers.add(volume.readOnly() ? 0 : disks.freeze(vm.name(), layers.size()));
+            layers.add(volume.readOnly() ? 0 : disks.freeze(vm.spec(), layers.size()));
         }
         List<ResolvedSpec.Disk> kept = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
@@ -335,14 +341,14 @@ public final class ChunkBaseSaver implements BaseSaver {
         if (layer == 0) {
             return null;
         }
-        ChunkId now = disks.seal(host.layers(vm.name(), disk, layer).below(layer), sink);
+        ChunkId now = disks.seal(host.layers(vm.spec(), disk, layer).below(layer), sink);
         sink.sync();
-        host.lieOn(vm.name(), disk, layer, now);
+        host.lieOn(vm.spec(), disk, layer, now);
         return now.hex();
     }
 
     /** What was written out and frozen is there also when the VM is removed at the next moment. */
-    private CompletionStage<Kept> secured(String vm, RemoteMachine machine, Kept kept) {
+    private CompletionStage<Kept> secured(ResolvedSpec vm, RemoteMachine machine, Kept kept) {
         Path safe = data.resolve("tmp").resolve("kept-" + UUID.randomUUID());
         try {
             Files.createDirectories(safe.getParent());
@@ -357,9 +363,9 @@ public final class ChunkBaseSaver implements BaseSaver {
             delete(safe);
             CompletionStage<?> thawed = kept.layers() == null
                     ? CompletableFuture.completedStage(null)
-                    : FrozenDisks.thaw(vm, machine, kept.layers());
+                    : FrozenDisks.thaw(vm.name(), machine, kept.layers());
             return thawed.thenApply(done -> {
-                throw new UncheckedIOException("cannot keep what VM " + vm + " was: " + e.getMessage(), e);
+                throw new UncheckedIOException("cannot keep what VM " + vm.name() + " was: " + e.getMessage(), e);
             });
         }
     }

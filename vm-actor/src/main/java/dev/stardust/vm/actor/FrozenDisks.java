@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -71,7 +72,7 @@ final class FrozenDisks {
     }
 
     /** Freezes a disk that no machine has, so that one may have it from then on; gives 0 if it is as it began. */
-    int freeze(String vm, int disk) throws IOException {
+    int freeze(ResolvedSpec vm, int disk) throws IOException {
         DiskLayers layers = host.layers(vm, disk, 0);
         if (!Files.exists(layers.delta())) {
             return 0;
@@ -92,7 +93,7 @@ final class FrozenDisks {
     }
 
     /** Gives another folder the files of what lies below a layer. */
-    void link(String vm, int disk, int layer, Path folder) throws IOException {
+    void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
         DiskLayers frozen = host.layers(vm, disk, layer).below(layer);
         for (int n = 0; n <= frozen.top(); n++) {
             for (Path file : List.of(frozen.extents(n), frozen.delta(n))) {
@@ -139,8 +140,8 @@ final class FrozenDisks {
     }
 
     /** Lets chunks take the place of what was frozen. Where that fails the disk takes more room, and works as well. */
-    CompletionStage<?> lieOn(String vm, RemoteMachine machine, int[] layers, List<ChunkId> roots) {
-        return each(vm, layers, disk -> CompletableFuture.runAsync(
+    CompletionStage<?> lieOn(ResolvedSpec vm, RemoteMachine machine, int[] layers, List<ChunkId> roots) {
+        return each(vm.name(), layers, disk -> CompletableFuture.runAsync(
                         () -> {
                             try {
                                 host.lieOn(vm, disk, layers[disk], roots.get(disk));

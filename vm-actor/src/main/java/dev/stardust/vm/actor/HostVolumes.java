@@ -88,8 +88,17 @@ final class HostVolumes {
         return DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
     }
 
-    /** Its layers, likewise, whatever its size. */
-    DiskLayers free(VolumeMount volume) throws IOException {
+    /** Keeps machines that would be in the way from a volume, made if it is not there, until what is given is closed. */
+    NativeFile hold(VolumeMount volume) throws IOException {
+        NativeFile delta = NativeFile.openRead(free(volume).delta());
+        if (volume.readOnly() ? delta.tryLockShared() : delta.tryLock()) {
+            return delta;
+        }
+        delta.close();
+        throw new IOException("volume " + volume.name() + " was taken by a VM meanwhile: try again");
+    }
+
+    private DiskLayers free(VolumeMount volume) throws IOException {
         awaitFree(volume, made(volume).resolve(DELTA));
         return layers(volume.name());
     }

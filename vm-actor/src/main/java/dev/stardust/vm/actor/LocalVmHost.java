@@ -355,25 +355,17 @@ public final class LocalVmHost implements VmHost {
     }
 
     /** Makes the map for a layer of a VM's disk whose content below it is that of a manifest; its worker is to be told then. */
-    void lieOn(String vm, int disk, int layer, ChunkId root) throws IOException {
+    void lieOn(ResolvedSpec vm, int disk, int layer, ChunkId root) throws IOException {
         disks.lieOn(layers(vm, disk, layer).extents(layer), root);
     }
 
     /** The layers of a VM's disk, of which that one must be there; behind its own come its volumes. */
-    DiskLayers layers(String vm, int disk, int layer) throws IOException {
-        Optional<VmRecord> record = records.find(vm);
-        int own = record.map(known -> known.spec().disks().size()).orElse(disk + 1);
-        DiskLayers layers = disk < own
-                ? VmDisks.layers(folder(vm), disk)
-                : disks.volumes()
-                        .layers(record.get()
-                                .spec()
-                                .extras()
-                                .volumes()
-                                .get(disk - own)
-                                .name());
+    DiskLayers layers(ResolvedSpec vm, int disk, int layer) throws IOException {
+        // By what it was when it was frozen: a deploy may have given it other volumes since.
+        int own = vm.disks().size();
+        DiskLayers layers = disk < own ? VmDisks.layers(folder(vm.name()), disk) : volumes().layers(vm.extras().volumes().get(disk - own).name());
         if (layers.top() < layer) {
-            throw new IOException("VM " + vm + " was removed or made anew meanwhile");
+            throw new IOException("VM " + vm.name() + " was removed or made anew meanwhile");
         }
         return layers;
     }
