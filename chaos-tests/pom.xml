@@ -31,6 +31,10 @@
             <!-- The processes of a test are started as the launcher starts them: the packaged program. -->
             <stardust.home>${project.basedir}/..</stardust.home>
           </systemPropertyVariables>
+          <environmentVariables>
+            <!-- These nodes live for a minute or two, a dozen on two cores. -->
+            <STARDUST_JAVA_OPTIONS>-XX:TieredStopAtLevel=1</STARDUST_JAVA_OPTIONS>
+          </environmentVariables>
         </configuration>
         <executions>
           <execution>

@@ -120,7 +120,7 @@ temp_folder() { # table of mounts
 }
 temp_folder /proc/self/mounts
 
-cli_flags=("${access_flags[@]}" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.io.tmpdir="$temp" -Dstardust.home="$root")
+cli_flags=("${access_flags[@]}" "@$root/scripts/cli.options" -Djava.io.tmpdir="$temp" -Dstardust.home="$root")
 
 # What works on data needs the second compiler, for what is hottest only: it runs for seconds. Logging takes a quarter of a
 # second to begin, and what it would say the commands say.

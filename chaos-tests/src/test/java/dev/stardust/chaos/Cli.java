@@ -78,7 +78,7 @@ public final class Cli {
     public static List<String> command(List<String> javaFlags, String... args) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
+        command.add("@" + home().resolve("scripts/cli.options"));
         command.addAll(Installation.archiveOptions(Installation.Jvm.CLI));
         command.add("-Dstardust.home=" + home());
         command.add("-Djava.io.tmpdir=" + System.getProperty("java.io.tmpdir"));

@@ -33,6 +33,9 @@ public final class Main {
 
     /** Runs one command; exits with the code of the design (usage 2, not found 3, conflict 4, timeout 5, refused 6). */
     public static void main(String[] typed) {
+        // Else picocli looks for Groovy in every jar, and loads converters that no option has.
+        System.setProperty("picocli.disable.closures", "true");
+        System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
         String[] args = ShortForms.spelledOut(typed);
         if (worksOnStore(args)) {
             // Beside picocli, which takes as long to begin.

@@ -1,5 +1,6 @@
 package dev.stardust.ops.launch;
 
+import java.util.stream.Stream;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,6 +29,7 @@ public final class NodeProcess {
         command.addAll(JvmOptions.ofNative());
         command.addAll(Installation.homeOptions());
         command.addAll(Installation.archiveOptions(Installation.Jvm.NODE));
+        Stream.of(System.getenv().getOrDefault("STARDUST_JAVA_OPTIONS", "").split("\\s+")).filter(option -> !option.isEmpty()).forEach(command::add);
         command.addAll(List.of("-cp", Installation.classPath(), "dev.stardust.ops.node.NodeMain"));
         command.addAll(args);
         return new ProcessBuilder(command);
