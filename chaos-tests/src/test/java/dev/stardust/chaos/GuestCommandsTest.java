@@ -1,11 +1,11 @@
 package dev.stardust.chaos;
 
-import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.linux.Pty;
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.vm.actor.TestGuest;

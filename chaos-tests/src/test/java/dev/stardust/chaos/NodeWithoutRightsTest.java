@@ -51,7 +51,7 @@ class NodeWithoutRightsTest {
                     .filter(beat -> beat.n() > 3)
                     .isPresent());
             String shown = cli.run("inspect", "web").ok().out();
- assertTrue(shown.contains("network 0"), shown);
+            assertTrue(shown.contains("network 0"), shown);
             assertTrue(listens(host), "the forwarded port leads nowhere");
             assertEquals("", External.run(10, List.of("ip", "-n", host.name(), "link", "show", "type", "bridge")));
 

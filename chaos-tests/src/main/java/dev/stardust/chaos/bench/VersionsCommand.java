@@ -1,26 +1,26 @@
 package dev.stardust.chaos.bench;
 
-import java.util.Map;
-import java.util.List;
-import picocli.CommandLine.Option;
 import dev.stardust.chaos.Teardown;
-import picocli.CommandLine.Command;
-import java.util.ArrayList;
-import dev.stardust.chaos.report.MachineDescription;
-import java.util.Locale;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.report.Summary;
+import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
-import java.nio.file.Files;
-import java.util.LinkedHashMap;
-import java.util.concurrent.Callable;
-import java.io.IOException;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.report.Summary;
 import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
-import java.nio.file.Path;
-import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 @Command(
         name = "versions",
@@ -28,7 +28,8 @@ import dev.stardust.ops.demo.LocalCluster.Member;
         description = "Start, exec, disk and migration of this version and of an older one, in turns.")
 final class VersionsCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
-    private static final String WRITE = "dd if=/dev/zero of=/root/file bs=64k count=1024 oflag=direct conv=notrunc,fsync";
+    private static final String WRITE =
+            "dd if=/dev/zero of=/root/file bs=64k count=1024 oflag=direct conv=notrunc,fsync";
     private static final String READ = "dd if=/root/file of=/dev/null bs=64k iflag=direct";
 
     @Option(
@@ -52,7 +53,8 @@ final class VersionsCommand implements Callable<Integer> {
             teardown.add(() -> LocalCluster.deleteTree(folder));
             Version other = from == null ? Version.build(Version.FIRST, folder.resolve("built")) : Version.in(from);
             Side older = new Side(other, teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("a")))));
-            Side today = new Side(Version.today(), teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("b")))));
+            Side today = new Side(
+                    Version.today(), teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("b")))));
             for (int round = 0; round <= rounds; round++) {
                 (round % 2 == 0 ? List.of(older, today) : List.of(today, older)).forEach(Side::round);
             }
@@ -67,7 +69,11 @@ final class VersionsCommand implements Callable<Integer> {
         for (String what : today.tookMs.keySet()) {
             double then = older.medianMs(what);
             double now = today.medianMs(what);
-            table.row(what, Long.toString(Math.round(then)), Long.toString(Math.round(now)), String.format(Locale.ROOT, "%.2f", now / then));
+            table.row(
+                    what,
+                    Long.toString(Math.round(then)),
+                    Long.toString(Math.round(now)),
+                    String.format(Locale.ROOT, "%.2f", now / then));
         }
         return table;
     }
@@ -92,7 +98,9 @@ final class VersionsCommand implements Callable<Integer> {
 
         void round() {
             time("start of a test guest", "run --name small --memory 128MiB --host node-1 --args fill_mib=64");
-            LocalCluster.await("it has filled its memory", START_MS, () -> GuestLog.read(first.serialLog("small")).last().isPresent());
+            LocalCluster.await("it has filled its memory", START_MS, () -> GuestLog.read(first.serialLog("small"))
+                    .last()
+                    .isPresent());
             time("its migration, 64 MiB filled", "migrate small --to node-2");
             type("rm --force small");
             time("`run --rm busybox true`", "run --rm --memory 128MiB --host node-1 busybox true");

@@ -34,7 +34,8 @@ final class UpgradeCommand implements Callable<Integer> {
     @Option(
             names = "--from",
             paramLabel = "FVersion.FIRST",
-            description = "a built checkout of commit " + Version.FIRST + "; without it one is made, which takes minutes")
+            description =
+                    "a built checkout of commit " + Version.FIRST + "; without it one is made, which takes minutes")
     private Path from;
 
     private final Map<String, Version> versions = new HashMap<>();
@@ -50,7 +51,8 @@ final class UpgradeCommand implements Callable<Integer> {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-upgrade-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version older = from == null ? Version.build(Version.FIRST, folder.resolve(Version.FIRST)) : Version.in(from);
+            Version older =
+                    from == null ? Version.build(Version.FIRST, folder.resolve(Version.FIRST)) : Version.in(from);
             today = Version.today();
             kernel = TestGuest.extract(folder).toString();
             cluster = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));

@@ -1,15 +1,14 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.ops.demo.LocalCluster;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -17,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Linux guests that are kept as they are, go back to that, and are copied while they run. */
 @Tag("linux-portable")
@@ -178,18 +178,24 @@ class PortableSnapshotTest {
 
     @Test
     void aScheduleKeepsItsNewestAndLeavesOthersAndADiffTellsWhatChanged(@TempDir Path folder) throws Exception {
-        String vm = "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: qemu, networks: [{type: nat}],"
-                + " command: [sleep, '1000']%s}]";
+        String vm =
+                "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: qemu, networks: [{type: nat}],"
+                        + " command: [sleep, '1000']%s}]";
         Path file = Files.writeString(folder.resolve("timed.yaml"), vm.formatted(""));
         pair.cli().run("deploy", file.toString()).ok();
         pair.shell("timed", "cd /root; echo one >changed; echo two >gone; echo same >same; touch /tmp/memory");
-        pair.cli().run("snapshot", "create", "timed", "--name", "mine", "--type", "disk", "--quiesce", "--level", "9").ok();
+        pair.cli()
+                .run("snapshot", "create", "timed", "--name", "mine", "--type", "disk", "--quiesce", "--level", "9")
+                .ok();
         Files.writeString(file, vm.formatted(", snapshots: {every: 1s, keepLast: 1, include: disks}"));
         pair.cli().run("deploy", file.toString()).ok();
 
         pair.shell("timed", "cd /root; echo ONE >changed; rm gone; mkdir new; test -e /tmp/memory");
         String diff = pair.cli().run("snapshot", "diff", "mine").ok().out();
-        assertEquals(List.of("C /root/changed  4 B -> 4 B", "D /root/gone  4 B", "A /root/new/"), diff.lines().skip(1).toList(), diff);
+        assertEquals(
+                List.of("C /root/changed  4 B -> 4 B", "D /root/gone  4 B", "A /root/new/"),
+                diff.lines().skip(1).toList(),
+                diff);
         LocalCluster.await("a later one has taken the first one's place", PortableNodes.LIMIT_MS, () -> {
             JsonNode all = pair.nodes().client(pair.first()).get("/snapshots");
             return all.findValuesAsText("name").toString().matches("\\[mine, timed-(?!1])[0-9]+]")

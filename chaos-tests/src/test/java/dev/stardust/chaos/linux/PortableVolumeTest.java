@@ -1,22 +1,22 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chunk.file.Tool;
-import java.nio.file.Files;
-import dev.stardust.chaos.External;
-import java.nio.file.Path;
-import java.util.List;
-import org.junit.jupiter.api.io.TempDir;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chunk.file.Tool;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Named volumes: what one VM wrote is there for the next one, and nobody else is in the way. */
 @Tag("linux-portable")
@@ -135,10 +135,13 @@ class PortableVolumeTest {
                 "books is as it was at 1; how it was before is kept as books@2\n",
                 cli.run("volume", "reset", "books", "--to", "1").ok().out());
         cli.run("start", "writer").ok();
-        assertEquals("not synced\n1\n", pair.shell("writer", "cat /data/fact; df -m /data | awk 'NR == 2 { print ($2 > 900) }'"));
+        assertEquals(
+                "not synced\n1\n",
+                pair.shell("writer", "cat /data/fact; df -m /data | awk 'NR == 2 { print ($2 > 900) }'"));
         pair.remove("writer");
 
-        cli.run("volume", "clone", "books@2", "far", "--host", pair.second().name()).ok();
+        cli.run("volume", "clone", "books@2", "far", "--host", pair.second().name())
+                .ok();
         cli.run("volume", "reset", "--forget", "books").ok();
         cli.run("volume", "rm", "books@1", "books@2").ok();
         assertEquals("last\n", exportedFact("far", folder));
@@ -150,6 +153,7 @@ class PortableVolumeTest {
         String file = folder.resolve(volume).toString();
         pair.cli().run("volume", "export", volume, file).ok();
         External.run(60, List.of(Tool.ofSystem("e2fsck"), "-fn", file));
-        return External.run(60, List.of(Tool.ofSystem("debugfs"), "-R", "cat /fact", file)).replaceFirst("debugfs .*\n", "");
+        return External.run(60, List.of(Tool.ofSystem("debugfs"), "-R", "cat /fact", file))
+                .replaceFirst("debugfs .*\n", "");
     }
 }

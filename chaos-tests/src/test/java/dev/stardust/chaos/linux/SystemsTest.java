@@ -1,21 +1,22 @@
 package dev.stardust.chaos.linux;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.ops.build.BuildCache;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
-import java.nio.file.Files;
-import org.junit.jupiter.params.ParameterizedTest;
-import dev.stardust.chunk.manifest.Sha256;
-import java.util.List;
-import dev.stardust.chaos.External;
-import dev.stardust.chaos.Cli;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import org.junit.jupiter.api.extension.ExtendWith;
-import java.nio.file.Path;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeAll;
-import dev.stardust.ops.build.BuildCache;
-import org.junit.jupiter.api.AfterEach;
 
 /** Ten images of different make, imported and run; {@code src/test/systems/make.sh} makes them. */
 @Tag("soak")
@@ -40,18 +41,22 @@ class SystemsTest {
 
     private static void bring(String name, String boot) throws Exception {
         String recipe = Sha256.of(Files.readString(MAKER)).substring(0, 8);
-        Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe)).resolve(name);
+        Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe))
+                .resolve(name);
         if (!Files.exists(file)) {
             Path unfinished = file.resolveSibling(name + ".new");
             Files.deleteIfExists(unfinished);
             External.run(MAKE_S, List.of(MAKER.toString(), name, unfinished.toString()));
             Files.move(unfinished, file);
         }
-        pair.cli().run("image", "import", boot, "--name", "of-" + name, file.toString()).ok();
+        pair.cli()
+                .run("image", "import", boot, "--name", "of-" + name, file.toString())
+                .ok();
     }
 
     @ParameterizedTest
-    @CsvSource({"scratch, a program of user 65534", "distroless, nonroot", "musl, a program of user 0", "debian, amd64"})
+    @CsvSource({"scratch, a program of user 65534", "distroless, nonroot", "musl, a program of user 0", "debian, amd64"
+    })
     void aContainerRunsItsCommand(String name, String says) throws Exception {
         bring(name, "--boot");
         assertEquals(new Cli.Answer(0, says + "\n", ""), pair.run("--rm", "of-" + name));

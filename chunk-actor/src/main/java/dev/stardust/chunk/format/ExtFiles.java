@@ -1,8 +1,5 @@
 package dev.stardust.chunk.format;
 
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.IdentityHashMap;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.FileNode.Kind;
@@ -17,9 +14,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -34,6 +34,7 @@ public final class ExtFiles {
 
     /** Two lists of stamps within these limits fit a node's memory. */
     public static final int MOST_STAMPS = 200_000;
+
     public static final int MOST_PATH_CHARACTERS = 20_000_000;
 
     /** What debugfs says before it answers a request of a script. */
@@ -105,7 +106,9 @@ public final class ExtFiles {
             FileNode node = files.nodes.get(inode);
             Matcher changed = CHANGED.matcher(line);
             if (changed.matches()) {
-                String mark = node.isDirectory() ? node.mode() + " " + node.uid() + " " + node.gid() : inode + " " + changed.group(1);
+                String mark = node.isDirectory()
+                        ? node.mode() + " " + node.uid() + " " + node.gid()
+                        : inode + " " + changed.group(1);
                 stamps.putIfAbsent(node, new Stamp(files.sizes.get(inode), mark));
             }
         });
@@ -114,13 +117,15 @@ public final class ExtFiles {
         return byPath;
     }
 
-    private void name(String at, FileNode parent, Map<FileNode, Stamp> stamps, Map<String, Stamp> byPath) throws BadArchiveException {
+    private void name(String at, FileNode parent, Map<FileNode, Stamp> stamps, Map<String, Stamp> byPath)
+            throws BadArchiveException {
         for (Map.Entry<String, FileNode.Child> child : parent.children().entrySet()) {
             FileNode node = child.getValue().node();
             String path = at + child.getKey() + (node.isDirectory() ? "/" : "");
             pathCharacters += path.length();
             if (pathCharacters > MOST_PATH_CHARACTERS) {
-                throw new BadArchiveException("its paths have more than " + MOST_PATH_CHARACTERS + " characters in all");
+                throw new BadArchiveException(
+                        "its paths have more than " + MOST_PATH_CHARACTERS + " characters in all");
             }
             byPath.put(path, stamps.getOrDefault(node, new Stamp(0, "")));
             if (node.isDirectory()) {

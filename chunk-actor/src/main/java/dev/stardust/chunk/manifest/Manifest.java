@@ -91,7 +91,9 @@ public final class Manifest {
         long bytes = 0;
         for (int i = 0; i < count(); i++) {
             int there = other.firstEndingAfter(offset(i));
-            if (there == other.count() || other.offset(there) != offset(i) || !other.id(there).equals(id(i))) {
+            if (there == other.count()
+                    || other.offset(there) != offset(i)
+                    || !other.id(there).equals(id(i))) {
                 bytes += length(i);
             }
         }

@@ -1,10 +1,10 @@
 package dev.stardust.chunk.offline;
 
-import java.time.Instant;
-import java.util.List;
-import java.time.temporal.ChronoUnit;
-import dev.stardust.chunk.format.BuildStep;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.format.BuildStep;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
 
 /**
  * An image of a local store.
@@ -41,7 +41,8 @@ public record ImageRecord(String name, String manifest, long sizeBytes, String s
      */
     public record Origin(String source, String made, List<BuildStep> steps) {
         static Origin now(String source, List<BuildStep> steps) {
-            return new Origin(source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), steps);
+            return new Origin(
+                    source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), steps);
         }
     }
 

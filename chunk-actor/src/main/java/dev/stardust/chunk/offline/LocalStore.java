@@ -1,6 +1,5 @@
 package dev.stardust.chunk.offline;
 
-import dev.stardust.chunk.offline.ImageRecord.Origin;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -14,6 +13,7 @@ import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.offline.ImageRecord.Origin;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Posix;
@@ -151,7 +151,13 @@ public final class LocalStore implements AutoCloseable {
         requireNew(name);
         try (WriterLease lease = chunks.lease()) {
             ImportResult result = TreeImage.store(source, temporary, lease, THREADS);
-            catalog.put(new ImageRecord(name, result.root().toString(), result.sizeBytes(), "", ImageRecord.FILES, Origin.now(source.toString(), List.of())));
+            catalog.put(new ImageRecord(
+                    name,
+                    result.root().toString(),
+                    result.sizeBytes(),
+                    "",
+                    ImageRecord.FILES,
+                    Origin.now(source.toString(), List.of())));
             return result;
         }
     }
@@ -208,7 +214,8 @@ public final class LocalStore implements AutoCloseable {
         if (!force) {
             requireNew(other);
         }
-        catalog.put(new ImageRecord(other, image.manifest(), image.sizeBytes(), image.sha256(), image.kind(), image.origin()));
+        catalog.put(new ImageRecord(
+                other, image.manifest(), image.sizeBytes(), image.sha256(), image.kind(), image.origin()));
     }
 
     /** Removes an image. The space of what it alone had comes back with the next {@link #collect}. */

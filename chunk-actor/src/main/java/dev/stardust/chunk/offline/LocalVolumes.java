@@ -1,7 +1,5 @@
 package dev.stardust.chunk.offline;
 
-import java.util.HashMap;
-import java.util.Map;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -17,8 +15,10 @@ import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -176,7 +176,13 @@ public final class LocalVolumes {
                 Manifest manifest = volume.seal(lease, THREADS);
                 ChunkId root = ManifestStore.write(manifest, lease);
                 lease.sync();
-                record = new ImageRecord(image, root.toString(), manifest.sizeBytes(), "", ImageRecord.DISK, ImageRecord.Origin.now("volume " + name, List.of()));
+                record = new ImageRecord(
+                        image,
+                        root.toString(),
+                        manifest.sizeBytes(),
+                        "",
+                        ImageRecord.DISK,
+                        ImageRecord.Origin.now("volume " + name, List.of()));
             }
             images.put(record);
             files.replace(name, record.root(), false, record.sizeBytes());

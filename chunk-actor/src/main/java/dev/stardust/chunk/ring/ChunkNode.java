@@ -1,7 +1,7 @@
 package dev.stardust.chunk.ring;
 
-import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;

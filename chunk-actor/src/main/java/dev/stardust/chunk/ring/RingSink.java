@@ -77,7 +77,9 @@ final class RingSink implements ChunkSink {
         List<String> hosts = node.order(ring, shard).subList(0, copies);
         boolean mine = hosts.contains(node.host());
         if (mine && copies == 1) {
-            return zstdLevel == node.store().zstdLevel() || node.store().has(id) ? node.store().put(id, raw) : node.store().put(keep(ChunkCodec.encode(id, raw, zstdLevel)));
+            return zstdLevel == node.store().zstdLevel() || node.store().has(id)
+                    ? node.store().put(id, raw)
+                    : node.store().put(keep(ChunkCodec.encode(id, raw, zstdLevel)));
         }
         Item item = new Item(keep(ChunkCodec.encode(id, raw, zstdLevel)));
         int added = mine ? node.store().put(item.chunk) : 0;

@@ -36,7 +36,8 @@ public final class ListeningSockets {
             return new String(Files.readAllBytes(table), StandardCharsets.UTF_8)
                     .lines()
                     .map(line -> line.split(" +", PATH + 1))
-                    .anyMatch(row -> row.length > PATH && row[FLAGS].equals(ACCEPTS) && row[PATH].equals(socket.toString()));
+                    .anyMatch(row ->
+                            row.length > PATH && row[FLAGS].equals(ACCEPTS) && row[PATH].equals(socket.toString()));
         } catch (IOException e) {
             return true; // Where /proc hides the table the file is all there is to go by.
         }

@@ -69,7 +69,8 @@ final class ImageInspectCommand implements Callable<Integer> {
     }
 
     private void inspectImage(String name) throws IOException {
-        JsonNode image = place.isStore() ? place.inspectInStore(name) : node.client().tree(Images.INSPECT, null, "", name);
+        JsonNode image =
+                place.isStore() ? place.inspectInStore(name) : node.client().tree(Images.INSPECT, null, "", name);
         output.print(spec.commandLine().getOut(), image, out -> {
             out.printf(
                     "%s: %s, manifest %s%s%n",

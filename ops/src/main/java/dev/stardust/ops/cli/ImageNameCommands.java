@@ -159,7 +159,9 @@ final class ImageNameCommands {
                 System.err.println("Nothing was removed.");
                 return 0;
             }
-            List<String> names = unused.valueStream().map(image -> image.path("name").asText()).toList();
+            List<String> names = unused.valueStream()
+                    .map(image -> image.path("name").asText())
+                    .toList();
             place.remove(node::client, names, name -> out.println("removed " + name));
             out.flush();
             return 0;

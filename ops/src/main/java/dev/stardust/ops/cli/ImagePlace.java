@@ -1,17 +1,17 @@
 package dev.stardust.ops.cli;
 
-import java.util.function.Supplier;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.offline.ImageRecord;
 import dev.stardust.chunk.offline.LocalStore;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.IOException;
-import java.util.List;
-import picocli.CommandLine.Option;
-import java.util.Set;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.function.Consumer;
 import dev.stardust.ops.resource.Images;
+import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import picocli.CommandLine.Option;
 
 /** The images of the cluster, or those of a store that is named: {@code $STARDUST_STORE} alone leaves these commands to the cluster. */
 final class ImagePlace {
@@ -31,7 +31,8 @@ final class ImagePlace {
                 told.setAll(origin);
             }
             local.images().stream()
-                    .filter(other -> other.manifest().equals(image.manifest()) && !other.name().equals(name))
+                    .filter(other -> other.manifest().equals(image.manifest())
+                            && !other.name().equals(name))
                     .map(ImageRecord::name)
                     .forEach(told.putArray("sharing")::add);
             local.volumes().byImage().getOrDefault(image.manifest(), List.of()).forEach(told.putArray("volumes")::add);
@@ -56,7 +57,9 @@ final class ImagePlace {
     void remove(Supplier<ApiClient> node, List<String> names, Consumer<String> removed) throws IOException {
         if (!isStore()) {
             for (String name : names) {
-                removed.accept(node.get().askWith("unused=true", Images.REMOVE, null, name).name());
+                removed.accept(node.get()
+                        .askWith("unused=true", Images.REMOVE, null, name)
+                        .name());
             }
             return;
         }

@@ -53,16 +53,28 @@ final class SnapshotCommand {
                 description = "have the guest write all to its disks first, and none of its programs write meanwhile")
         private boolean quiesce;
 
-        @Option(names = "--type", paramLabel = "TYPE", description = "incremental (default): below the one before it; full: begins a new tree; disk: without memory")
+        @Option(
+                names = "--type",
+                paramLabel = "TYPE",
+                description =
+                        "incremental (default): below the one before it; full: begins a new tree; disk: without memory")
         private String type;
 
-        @Option(names = "--level", paramLabel = "N", description = "zstd level from 1 (fast) to 19 (small) (default: its host's)")
+        @Option(
+                names = "--level",
+                paramLabel = "N",
+                description = "zstd level from 1 (fast) to 19 (small) (default: its host's)")
         private Integer level;
 
         @Override
         Snapshot ask(ApiClient client) {
             return Jobs.run(
-                    client, Snapshots.CREATE, new Snapshots.Create(name, message, quiesce, type, level), vm, state -> {}, vm);
+                    client,
+                    Snapshots.CREATE,
+                    new Snapshots.Create(name, message, quiesce, type, level),
+                    vm,
+                    state -> {},
+                    vm);
         }
 
         @Override

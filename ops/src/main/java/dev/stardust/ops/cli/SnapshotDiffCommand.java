@@ -1,19 +1,26 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Parameters;
-import java.util.stream.Stream;
-import java.util.stream.Collectors;
 import dev.stardust.ops.resource.Snapshots;
 import java.io.PrintWriter;
-import picocli.CommandLine.Command;
 import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
 
-@Command(name = "diff", mixinStandardHelpOptions = true, description = "Shows which files were added (A), changed (C) and deleted (D) since a snapshot.")
+@Command(
+        name = "diff",
+        mixinStandardHelpOptions = true,
+        description = "Shows which files were added (A), changed (C) and deleted (D) since a snapshot.")
 final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
     @Parameters(index = "0", paramLabel = "SNAPSHOT")
     private String snapshot;
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "LATER", description = "another snapshot (default: its VM as it is now)")
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "LATER",
+            description = "another snapshot (default: its VM as it is now)")
     private String later;
 
     @Override
@@ -32,7 +39,10 @@ final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
 
     private static String line(Snapshots.FileDiff file) {
         String kind = file.bytesBefore() == null ? "A " : file.bytesAfter() == null ? "D " : "C ";
-        String sizes = Stream.of(file.bytesBefore(), file.bytesAfter()).filter(Objects::nonNull).map(Units::bytes).collect(Collectors.joining(" -> "));
+        String sizes = Stream.of(file.bytesBefore(), file.bytesAfter())
+                .filter(Objects::nonNull)
+                .map(Units::bytes)
+                .collect(Collectors.joining(" -> "));
         return kind + Printable.of(file.path()) + (file.path().endsWith("/") ? "" : "  " + sizes);
     }
 }

@@ -19,7 +19,8 @@ abstract class StoreOrClusterAction extends VolumeAction {
     /** Refuses what was typed for a store and means nothing there. */
     static void requireCluster(boolean typed, String options) {
         if (typed) {
-            throw new CliException(CliException.USAGE, options + ": for volumes of the cluster only, leave --store out");
+            throw new CliException(
+                    CliException.USAGE, options + ": for volumes of the cluster only, leave --store out");
         }
     }
 }

@@ -1,16 +1,16 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Volumes;
-import picocli.CommandLine.Option;
-import java.io.PrintWriter;
-import java.nio.file.Path;
-import java.nio.file.Files;
 import dev.stardust.chunk.offline.ImageRecord;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.LocalVolumes;
+import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
@@ -42,9 +42,13 @@ final class VolumeCommand {
     @Command(
             name = "clone",
             mixinStandardHelpOptions = true,
-            description = "Makes volumes that are as another is now, or as a snapshot (VOLUME@NAME); nothing is stored twice.")
+            description =
+                    "Makes volumes that are as another is now, or as a snapshot (VOLUME@NAME); nothing is stored twice.")
     static final class Clone extends StoreOrClusterAction {
-        @Option(names = "--host", paramLabel = "HOST", description = "where the new ones are to be (default: where that one is)")
+        @Option(
+                names = "--host",
+                paramLabel = "HOST",
+                description = "where the new ones are to be (default: where that one is)")
         private String host;
 
         @Parameters(index = "1..*", arity = "1..*", paramLabel = "TO", description = "the new ones")
@@ -60,7 +64,8 @@ final class VolumeCommand {
 
         @Override
         void ask(ApiClient client) {
-            for (Volumes.Volume made : Jobs.run(client, Volumes.CLONE, new Volumes.Copies(to, host), name, state -> {}, name)) {
+            for (Volumes.Volume made :
+                    Jobs.run(client, Volumes.CLONE, new Volumes.Copies(to, host), name, state -> {}, name)) {
                 out().println(made.name());
             }
         }
@@ -84,8 +89,9 @@ final class VolumeCommand {
     @Command(
             name = "reset",
             mixinStandardHelpOptions = true,
-            description = "Drops what was written to a volume since it was made, once that is kept as a snapshot. Of a store:"
- + " since it was made, cloned, sealed or resized, and nothing is kept.")
+            description =
+                    "Drops what was written to a volume since it was made, once that is kept as a snapshot. Of a store:"
+                            + " since it was made, cloned, sealed or resized, and nothing is kept.")
     static final class Reset extends StoreOrClusterAction {
         @Option(names = "--to", paramLabel = "SNAPSHOT", description = "go back to this snapshot")
         private String to;
@@ -95,22 +101,25 @@ final class VolumeCommand {
 
         @Override
         void ask(ApiClient client) {
-            String kept = Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name).kept();
-            out().println(name + " is as it was " + (to == null ? "made" : "at " + to) + (kept == null ? "" : "; how it was before is kept as " + kept));
+            String kept = Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name)
+                    .kept();
+            out().println(name + " is as it was " + (to == null ? "made" : "at " + to)
+                    + (kept == null ? "" : "; how it was before is kept as " + kept));
         }
 
         @Override
         void act(LocalStore local) throws IOException {
             requireCluster(to != null, "--to");
- local.volumes().reset(name);
+            local.volumes().reset(name);
         }
     }
 
     @Command(
             name = "resize",
             mixinStandardHelpOptions = true,
-            description = "Makes a volume larger; its file system grows when it is mounted next. Of a store also smaller:"
- + " what is cut off is gone, what is added is zero.")
+            description =
+                    "Makes a volume larger; its file system grows when it is mounted next. Of a store also smaller:"
+                            + " what is cut off is gone, what is added is zero.")
     static final class Resize extends StoreOrClusterAction {
         @Parameters(index = "1", paramLabel = "SIZE", converter = Bytes.class, description = "e.g. 20GiB")
         private long sizeBytes;
@@ -118,7 +127,8 @@ final class VolumeCommand {
         @Override
         void ask(ApiClient client) {
             Volumes.Resize size = new Volumes.Resize(VolumeListCommands.inMib(sizeBytes));
-            out().println(Jobs.run(client, Volumes.RESIZE, size, name, state -> {}, name).name());
+            out().println(Jobs.run(client, Volumes.RESIZE, size, name, state -> {}, name)
+                    .name());
         }
 
         @Override
@@ -144,12 +154,18 @@ final class VolumeCommand {
         }
     }
 
-    @Command(name = "snapshot", mixinStandardHelpOptions = true, description = "Keeps what is in a volume of the cluster now, also while a VM writes to it.")
+    @Command(
+            name = "snapshot",
+            mixinStandardHelpOptions = true,
+            description = "Keeps what is in a volume of the cluster now, also while a VM writes to it.")
     static final class Snapshot extends AskCommand<Volumes.Moment> {
         @Parameters(paramLabel = "VOLUME")
         private String volume;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "it is called VOLUME@NAME (default: the next number)")
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "it is called VOLUME@NAME (default: the next number)")
         private String name;
 
         @Override
@@ -163,7 +179,10 @@ final class VolumeCommand {
         }
     }
 
-    @Command(name = "import", mixinStandardHelpOptions = true, description = "Makes a volume of the cluster of a folder, a tar, or a disk that is an ext4.")
+    @Command(
+            name = "import",
+            mixinStandardHelpOptions = true,
+            description = "Makes a volume of the cluster of a folder, a tar, or a disk that is an ext4.")
     static final class Import extends AskCommand<Volumes.Volume> {
         @Parameters(index = "0", paramLabel = "NAME", description = "the new volume")
         private String name;
@@ -171,7 +190,10 @@ final class VolumeCommand {
         @Parameters(index = "1", paramLabel = "FILE", description = "of this machine; '-' for what comes from stdin")
         private Path file;
 
-        @Option(names = "--size", paramLabel = "SIZE", description = "its size (default: a disk's own; what files take and 128MiB)")
+        @Option(
+                names = "--size",
+                paramLabel = "SIZE",
+                description = "its size (default: a disk's own; what files take and 128MiB)")
         private String size;
 
         @Option(names = "--host", paramLabel = "HOST", description = "where (default: the node's host)")
@@ -183,7 +205,12 @@ final class VolumeCommand {
             if (!Files.isReadable(source)) {
                 throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
             }
-            return Upload.to(client, source, null, path -> Jobs.run(client, Volumes.IMPORT, new Volumes.FromFile(path, size, host), name, state -> {}, name));
+            return Upload.to(
+                    client,
+                    source,
+                    null,
+                    path -> Jobs.run(
+                            client, Volumes.IMPORT, new Volumes.FromFile(path, size, host), name, state -> {}, name));
         }
 
         @Override

@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Volumes;
-import dev.stardust.vm.bundle.DiskDownload;
-import dev.stardust.ops.resource.Bundles;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.VolumeStreams;
 import dev.stardust.chunk.volume.LayeredVolume;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.vm.bundle.DiskDownload;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -143,11 +143,15 @@ final class VolumeDataCommands {
         @Override
         void ask(ApiClient client) throws IOException {
             if (file == null || file.toString().equals("-") || socket != null || readOnly || once) {
-                throw new CliException(CliException.USAGE, "name a file to be made; only volumes of a store (--store) are served by --nbd");
+                throw new CliException(
+                        CliException.USAGE,
+                        "name a file to be made; only volumes of a store (--store) are served by --nbd");
             }
-            String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name).manifest();
+            String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name)
+                    .manifest();
             try (ByteProgress bar = ByteProgress.of(name)) {
-                DiskDownload.write(ids -> client.ask(Bundles.CHUNKS, ids).chunks(), manifest, file.toAbsolutePath(), bar::to);
+                DiskDownload.write(
+                        ids -> client.ask(Bundles.CHUNKS, ids).chunks(), manifest, file.toAbsolutePath(), bar::to);
             }
         }
 

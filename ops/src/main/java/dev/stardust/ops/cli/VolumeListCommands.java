@@ -138,7 +138,10 @@ final class VolumeListCommands {
         private static void showSnapshots(PrintWriter out, JsonNode all) {
             TextTable table = new TextTable("NAME", "MADE", "SIZE");
             for (JsonNode each : all) {
-                table.row(each.path("name").asText(), SnapshotCommand.time(each.path("made").asText()), Units.bytes(each.path("sizeBytes").asLong()));
+                table.row(
+                        each.path("name").asText(),
+                        SnapshotCommand.time(each.path("made").asText()),
+                        Units.bytes(each.path("sizeBytes").asLong()));
             }
             table.print(out);
         }
@@ -179,7 +182,10 @@ final class VolumeListCommands {
             description =
                     "Removes volumes that no VM has; of a store, 'image gc' gives back the space of what only they had.")
     static final class Remove extends OfBoth {
-        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the volumes, or snapshots of them (VOLUME@NAME)")
+        @Parameters(
+                arity = "1..*",
+                paramLabel = "NAME",
+                description = "the volumes, or snapshots of them (VOLUME@NAME)")
         private List<String> names;
 
         @Override

@@ -1,10 +1,10 @@
 package dev.stardust.ops.launch;
 
-import java.util.stream.Stream;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The command line of a node's JVM. A node gets its own JVM: the CLI's is tuned to answer fast, not to run long. */
 public final class NodeProcess {
@@ -29,7 +29,9 @@ public final class NodeProcess {
         command.addAll(JvmOptions.ofNative());
         command.addAll(Installation.homeOptions());
         command.addAll(Installation.archiveOptions(Installation.Jvm.NODE));
-        Stream.of(System.getenv().getOrDefault("STARDUST_JAVA_OPTIONS", "").split("\\s+")).filter(option -> !option.isEmpty()).forEach(command::add);
+        Stream.of(System.getenv().getOrDefault("STARDUST_JAVA_OPTIONS", "").split("\\s+"))
+                .filter(option -> !option.isEmpty())
+                .forEach(command::add);
         command.addAll(List.of("-cp", Installation.classPath(), "dev.stardust.ops.node.NodeMain"));
         command.addAll(args);
         return new ProcessBuilder(command);

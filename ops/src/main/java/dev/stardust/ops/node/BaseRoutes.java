@@ -1,7 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -10,13 +8,14 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Base;
 import dev.stardust.ops.resource.Images.Save;
 import dev.stardust.ops.resource.Images.Saved;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Keeping;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -66,7 +65,6 @@ final class BaseRoutes {
                     .thenCompose(saved -> enter(member, request.name(), saved));
         });
     }
-
 
     private static CompletionStage<Saved> enter(Member member, String base, BaseSaver.Saved saved) {
         if (saved.entry() == null) {

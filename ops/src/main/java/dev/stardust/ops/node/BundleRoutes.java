@@ -1,7 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -9,7 +7,6 @@ import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.api.Failures;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.resource.Bundles;
@@ -18,6 +15,7 @@ import dev.stardust.ops.resource.Bundles.Chunks;
 import dev.stardust.ops.resource.Bundles.Contents;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.BundleKey;
@@ -29,8 +27,8 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.spec.Keeping;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -83,7 +81,8 @@ final class BundleRoutes {
             PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
             String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
             // Disks alone are to be whole without the memory that goes with them.
-            return member.snapshots().keep(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
+            return member.snapshots()
+                    .keep(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
                     .thenApply(saved -> contents(request, saved.spec(), made));
         });
     }
@@ -109,7 +108,8 @@ final class BundleRoutes {
         RingTier ring = member.chunks().tier();
         List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
         return ring.bring(ids)
-                .thenApplyAsync(here -> FileWork.done(() -> new Chunks(ChunkBatch.answer(ids, ring))), member.blocking());
+                .thenApplyAsync(
+                        here -> FileWork.done(() -> new Chunks(ChunkBatch.answer(ids, ring))), member.blocking());
     }
 
     private CompletionStage<Checked> check(Bundles.File request) {
@@ -261,5 +261,4 @@ final class BundleRoutes {
         }
         return vm.withSecrets(given);
     }
-
 }

@@ -1,36 +1,36 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.ring.RingTier;
-import java.io.IOException;
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.nio.file.Path;
-import dev.stardust.vm.actor.BaseSaver;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.TreeSet;
-import java.util.function.Supplier;
-import dev.stardust.chunk.manifest.ManifestStore;
-import java.util.ArrayList;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.file.Room;
-import dev.stardust.ops.api.Routes;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.ops.resource.Snapshots;
-import java.util.Objects;
-import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.format.BadArchiveException;
-import java.util.Set;
-import java.util.List;
-import dev.stardust.vm.image.DiskContents;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.chunk.format.ExtFiles.Stamp;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Snapshots.Diff;
 import dev.stardust.ops.resource.Snapshots.FileDiff;
 import dev.stardust.ops.resource.Snapshots.PartDiff;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.image.DiskContents;
+import dev.stardust.vm.spec.Keeping;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** What has changed in a VM between two moments. */
 final class DiffRoutes {
@@ -49,7 +49,8 @@ final class DiffRoutes {
     }
 
     void addTo(Routes routes) {
-        routes.on(Snapshots.DIFF, call -> diff(call.word("snapshot"), call.body().with()));
+        routes.on(
+                Snapshots.DIFF, call -> diff(call.word("snapshot"), call.body().with()));
     }
 
     private CompletionStage<Diff> diff(String snapshot, String other) {
@@ -57,12 +58,13 @@ final class DiffRoutes {
         return member.catalog().current().thenCompose(picture -> {
             ResolvedSpec before = SnapshotDesk.find(picture, snapshot).spec();
             CompletionStage<ResolvedSpec> later = other != null
-                    ? CompletableFuture.completedStage(SnapshotDesk.find(picture, other).spec())
+                    ? CompletableFuture.completedStage(
+                            SnapshotDesk.find(picture, other).spec())
                     : member.snapshots()
                             .keep(picture, before.name(), new Keeping(before.linux() != null, true, 0))
                             .thenApply(BaseSaver.Saved::spec);
-            return later.thenCompose(after -> oneAtATime.run(
-                    () -> member.withFiles(() -> compare(manifests(before), manifests(after)))));
+            return later.thenCompose(after ->
+                    oneAtATime.run(() -> member.withFiles(() -> compare(manifests(before), manifests(after)))));
         });
     }
 

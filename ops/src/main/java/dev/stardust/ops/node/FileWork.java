@@ -1,10 +1,10 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Failures;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import dev.stardust.ops.api.Failures;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
 
 /**
  * What a request has done with files.

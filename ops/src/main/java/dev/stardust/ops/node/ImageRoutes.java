@@ -26,7 +26,6 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.image.BootPlan;
 import dev.stardust.vm.image.BootRequest;
-import dev.stardust.vm.spec.EditDistance;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -33,6 +32,7 @@ import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Scheduler;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.ChunkBaseSaver;
 import dev.stardust.vm.actor.Consoles;
 import dev.stardust.vm.actor.FirstReads;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
@@ -20,6 +19,7 @@ import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VolumeOrder;
 
 /** Every message that crosses from node to node, by its stable id. An id is never given to something else. */
 final class NodeWireTypes {
@@ -32,8 +32,8 @@ final class NodeWireTypes {
                 .register("host.act", 1, HostActor.Act.class)
                 .register("host.delete-volume", 1, HostActor.DeleteVolume.class)
                 .register("host.volume-order", 1, VolumeOrder.class)
-.register("host.volume-done", 1, VolumeOrder.Done.class)
-.register("host.describe", 1, HostActor.Describe.class)
+                .register("host.volume-done", 1, VolumeOrder.Done.class)
+                .register("host.describe", 1, HostActor.Describe.class)
                 .register("host.report", 1, HostActor.HostReport.class)
                 .register("host.read-log", 1, GuestRequest.ReadLog.class)
                 .register("host.log-part", 1, LogPart.class)

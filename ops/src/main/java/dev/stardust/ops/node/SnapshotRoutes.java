@@ -1,15 +1,7 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.vm.spec.Keeping;
-import java.util.Set;
-import java.util.function.UnaryOperator;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import java.util.Objects;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -21,24 +13,21 @@ import dev.stardust.ops.resource.Snapshots.Restore;
 import dev.stardust.ops.resource.Snapshots.Restored;
 import dev.stardust.ops.resource.Snapshots.Snapshot;
 import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.vm.actor.BaseSaver;
-import dev.stardust.vm.actor.HostActor;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
-import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
+import dev.stardust.vm.spec.Keeping;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiFunction;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /** Snapshots of VMs, the way back to them, and VMs that go on from the moment of others. */
 final class SnapshotRoutes {
@@ -62,7 +51,10 @@ final class SnapshotRoutes {
                 .on(Snapshots.RESTORE, call -> restore(call.word("vm"), call.body(), call.job()))
                 .on(Snapshots.RESET, call -> reset(call.word("vm"), call.body(), call.job()))
                 .on(Snapshots.CLONE, call -> copies(call.body(), call.job()))
-                .on(Snapshots.REMOVE, call -> node.get().snapshots().remove(call.word("snapshot")).thenApply(Named::new));
+                .on(Snapshots.REMOVE, call -> node.get()
+                        .snapshots()
+                        .remove(call.word("snapshot"))
+                        .thenApply(Named::new));
     }
 
     private CompletionStage<Snapshot[]> list() {
@@ -101,12 +93,17 @@ final class SnapshotRoutes {
         }
         String type = request.type() == null ? "incremental" : request.type();
         if (!Set.of("incremental", "full", "disk").contains(type)) {
-            throw new ClusterException(ErrorCode.USAGE, "a snapshot's type is incremental, full or disk, not '" + Names.printable(type) + "'");
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "a snapshot's type is incremental, full or disk, not '" + Names.printable(type) + "'");
         }
         if (request.level() != null && (request.level() < 1 || request.level() > Keeping.HIGHEST_LEVEL)) {
-            throw new ClusterException(ErrorCode.USAGE, "the level is from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "the level is from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
         }
-        Keeping how = new Keeping(request.quiesce(), type.equals("disk"), Objects.requireNonNullElse(request.level(), 0));
+        Keeping how =
+                new Keeping(request.quiesce(), type.equals("disk"), Objects.requireNonNullElse(request.level(), 0));
         return node.get()
                 .snapshots()
                 .create(vm, how, new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false))
@@ -129,8 +126,7 @@ final class SnapshotRoutes {
                     vm,
                     request.snapshot(),
                     request.forget(),
-                    entry ->
-                            entry.back(snapshot.back(request.snapshot()), request.snapshot()),
+                    entry -> entry.back(snapshot.back(request.snapshot()), request.snapshot()),
                     job);
         });
     }
@@ -187,7 +183,8 @@ final class SnapshotRoutes {
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
             CompletionStage<SnapshotEntry> from = snapshot != null
                     ? CompletableFuture.completedStage(snapshot)
-                    : member.snapshots().keep(picture, request.of(), Keeping.WHOLE)
+                    : member.snapshots()
+                            .keep(picture, request.of(), Keeping.WHOLE)
                             .thenApply(saved -> new SnapshotEntry(saved.spec(), "", null, null, 0, 0));
             return from.thenCompose(moment -> deployments.start(
                     picture,
@@ -215,5 +212,4 @@ final class SnapshotRoutes {
                     ErrorCode.CONFLICT, "there is a VM " + name + " already: choose other names by --name");
         }
     }
-
 }

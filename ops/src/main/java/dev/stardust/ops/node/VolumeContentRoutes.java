@@ -1,40 +1,40 @@
 package dev.stardust.ops.node;
 
-import java.io.IOException;
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.chunk.format.DiskFile;
-import java.nio.file.Path;
-import dev.stardust.vm.catalog.VolumeSnapshot;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.actor.VolumeOrder;
-import java.util.function.Supplier;
-import java.util.ArrayList;
-import java.util.regex.Pattern;
-import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.chunk.manifest.ImageImporter;
-import java.util.Comparator;
-import dev.stardust.ops.api.Routes;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.cluster.registry.Change;
-import java.util.Objects;
-import java.util.Set;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Volumes;
-import java.util.List;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Job;
-import dev.stardust.vm.image.DiskContents;
-import java.util.concurrent.CompletableFuture;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Moment;
 import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.image.DiskContents;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
 
 /** What is in volumes: kept, copied, brought in, taken back and given room. All of that is a manifest that a host makes or takes. */
 final class VolumeContentRoutes {
@@ -53,12 +53,18 @@ final class VolumeContentRoutes {
 
     void addTo(Routes routes) {
         routes.on(Volumes.SNAPSHOTS, call -> list())
-                .on(Volumes.SNAPSHOT, call -> snapshot(call.word("volume"), call.body().name()))
+                .on(
+                        Volumes.SNAPSHOT,
+                        call -> snapshot(call.word("volume"), call.body().name()))
                 .on(Volumes.EXPORT, call -> export(call.word("volume")))
                 .on(Volumes.CLONE, call -> copies(call.word("volume"), call.body()))
                 .on(Volumes.IMPORT, call -> importFile(call.word("volume"), call.body(), call.job()))
                 .on(Volumes.RESET, call -> reset(call.word("volume"), call.body()))
-                .on(Volumes.RESIZE, call -> resize(call.word("volume"), VolumeRoutes.sizeMib(call.body().size())));
+                .on(
+                        Volumes.RESIZE,
+                        call -> resize(
+                                call.word("volume"),
+                                VolumeRoutes.sizeMib(call.body().size())));
     }
 
     private Catalog catalog() {
@@ -77,7 +83,10 @@ final class VolumeContentRoutes {
     }
 
     private CompletionStage<Moment> export(String name) {
-        return catalog().current().thenCompose(picture -> content(picture, name)).thenApply(kept -> describe(name, kept));
+        return catalog()
+                .current()
+                .thenCompose(picture -> content(picture, name))
+                .thenApply(kept -> describe(name, kept));
     }
 
     /** Of a snapshot, or of a volume as it is now; a guest that writes to that has all written first. */
@@ -89,7 +98,8 @@ final class VolumeContentRoutes {
         return ask(picture, Verb.KEEP, name, volume, volume.origin())
                 .thenCompose(done -> done.inTheWay() == null
                         ? CompletableFuture.completedStage(kept(done))
-                        : node.get().snapshots()
+                        : node.get()
+                                .snapshots()
                                 .keep(picture, done.inTheWay(), new Keeping(true, true, 0))
                                 .thenApply(saved -> saved.spec().extras().volumes().stream()
                                         .filter(mount -> mount.name().equals(name) && !mount.readOnly())
@@ -99,10 +109,16 @@ final class VolumeContentRoutes {
                 .thenApply(content -> VolumeSnapshot.now(content, volume.sizeMib()));
     }
 
-    private CompletionStage<VolumeOrder.Done> ask(Picture picture, Verb verb, String name, VolumeEntry volume, String content) {
+    private CompletionStage<VolumeOrder.Done> ask(
+            Picture picture, Verb verb, String name, VolumeEntry volume, String content) {
         requireHost(picture, volume.host());
-        return node.get().snapshots().ask(picture, volume.host(), "working on volume " + name,
-                told -> new VolumeOrder(verb, name, volume.sizeMib(), content, told));
+        return node.get()
+                .snapshots()
+                .ask(
+                        picture,
+                        volume.host(),
+                        "working on volume " + name,
+                        told -> new VolumeOrder(verb, name, volume.sizeMib(), content, told));
     }
 
     private static String kept(VolumeOrder.Done done) {
@@ -112,8 +128,10 @@ final class VolumeContentRoutes {
 
     private static void requireHost(Picture picture, String host) {
         if (picture.stateOf(host) != HostState.ALIVE) {
-            throw new ClusterException(ErrorCode.REFUSED,
-                    "the volume's host " + picture.hostName(host) + " " + picture.stateOf(host).words() + ": try again once that is back");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the volume's host " + picture.hostName(host) + " "
+                            + picture.stateOf(host).words() + ": try again once that is back");
         }
     }
 
@@ -121,7 +139,8 @@ final class VolumeContentRoutes {
         if (wanted != null) {
             Names.require("a snapshot", wanted);
         }
-        return catalog().current()
+        return catalog()
+                .current()
                 .thenCompose(picture -> {
                     VolumeRoutes.find(picture, volume);
                     freeName(picture, volume, wanted);
@@ -150,18 +169,24 @@ final class VolumeContentRoutes {
                 .orElse(0);
         String name = begin + (wanted == null ? Long.toString(highest + 1) : wanted);
         if (taken.contains(name)) {
-            throw new ClusterException(ErrorCode.CONFLICT, "there is a snapshot " + name + " already: choose another name");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "there is a snapshot " + name + " already: choose another name");
         }
         return name;
     }
 
     private CompletionStage<Volume[]> copies(String of, Volumes.Copies request) {
         List<String> names = request.names();
-        if (names.isEmpty() || names.size() > MOST_CLONES || names.stream().filter(Objects::nonNull).distinct().count() < names.size()) {
+        if (names.isEmpty()
+                || names.size() > MOST_CLONES
+                || names.stream().filter(Objects::nonNull).distinct().count() < names.size()) {
             throw new ClusterException(ErrorCode.USAGE, "clones need 1 to " + MOST_CLONES + " names, each another one");
         }
         return catalog().current().thenCompose(picture -> {
-            String near = picture.find(Kind.VOLUMES, of.replaceFirst("@.*", "")).map(VolumeEntry::host).filter(picture.living()::contains).orElse(null);
+            String near = picture.find(Kind.VOLUMES, of.replaceFirst("@.*", ""))
+                    .map(VolumeEntry::host)
+                    .filter(picture.living()::contains)
+                    .orElse(null);
             String host = hostForNew(picture, names, request.host() == null ? near : request.host());
             return content(picture, of).thenCompose(kept -> {
                 VolumeEntry copy = new VolumeEntry(host, kept.sizeMib(), kept.content());
@@ -198,9 +223,10 @@ final class VolumeContentRoutes {
                 .thenCompose(made -> ask(picture, Verb.MAKE, name, volume, volume.origin())
                         .thenCompose(done -> grown(name, done, volume.sizeMib()))
                         .exceptionally(failure -> {
-                                throw new ClusterException(ErrorCode.REFUSED,
-                                        "volume " + name + " has not got its content (" + Causes.text(failure)
-                                                + "): 'stardust volume reset " + name + "' tries again");
+                            throw new ClusterException(
+                                    ErrorCode.REFUSED,
+                                    "volume " + name + " has not got its content (" + Causes.text(failure)
+                                            + "): 'stardust volume reset " + name + "' tries again");
                         }));
     }
 
@@ -216,7 +242,9 @@ final class VolumeContentRoutes {
         int wantedMib = request.size() == null ? 0 : VolumeRoutes.sizeMib(request.size());
         return catalog().current().thenCompose(picture -> {
             String host = hostForNew(picture, List.of(name), request.host());
-            return node.get().withFiles(() -> store(file, host, wantedMib, job)).thenCompose(volume -> make(picture, name, volume));
+            return node.get()
+                    .withFiles(() -> store(file, host, wantedMib, job))
+                    .thenCompose(volume -> make(picture, name, volume));
         });
     }
 
@@ -224,14 +252,19 @@ final class VolumeContentRoutes {
         VolumeEntry volume;
         try (DiskFile disk = DiskFile.open(file, Member.temporary(settings))) {
             if (!DiskContents.isExt(disk.path())) {
-                throw new IOException(file.getFileName() + " is no ext4 that fills its disk, as volumes are: give such a disk, a folder or a tar");
+                throw new IOException(file.getFileName()
+                        + " is no ext4 that fills its disk, as volumes are: give such a disk, a folder or a tar");
             }
-            long neededMib = Math.max(VolumeMount.LEAST_SIZE_MIB, (disk.expectedBytes() + BYTES_PER_MIB - 1) / BYTES_PER_MIB);
+            long neededMib =
+                    Math.max(VolumeMount.LEAST_SIZE_MIB, (disk.expectedBytes() + BYTES_PER_MIB - 1) / BYTES_PER_MIB);
             int mostMib = wantedMib == 0 ? VolumeMount.MOST_SIZE_MIB : wantedMib;
             if (neededMib > mostMib) {
-                throw new IOException(file.getFileName() + " takes " + neededMib + " MiB, and the volume has " + mostMib + " at most");
+                throw new IOException(file.getFileName() + " takes " + neededMib + " MiB, and the volume has " + mostMib
+                        + " at most");
             }
-            ChunkId content = new ImageImporter(node.get().chunks().tier()).importImage(disk, false, job::progress).root();
+            ChunkId content = new ImageImporter(node.get().chunks().tier())
+                    .importImage(disk, false, job::progress)
+                    .root();
             volume = new VolumeEntry(host, (int) Math.max(neededMib, wantedMib), content.hex());
         }
         uploads.forget(file);
@@ -241,8 +274,12 @@ final class VolumeContentRoutes {
     private CompletionStage<Volumes.WentBack> reset(String name, Volumes.GoBack request) {
         return catalog().current().thenCompose(picture -> {
             VolumeEntry volume = VolumeRoutes.find(picture, name);
-            String to = request.to() == null || VolumeRoutes.isSnapshot(request.to()) ? request.to() : name + "@" + request.to();
-            VolumeSnapshot target = to == null ? VolumeSnapshot.now(volume.origin(), volume.sizeMib()) : VolumeRoutes.findSnapshot(picture, to);
+            String to = request.to() == null || VolumeRoutes.isSnapshot(request.to())
+                    ? request.to()
+                    : name + "@" + request.to();
+            VolumeSnapshot target = to == null
+                    ? VolumeSnapshot.now(volume.origin(), volume.sizeMib())
+                    : VolumeRoutes.findSnapshot(picture, to);
             // To grow by nothing keeps it too, and is refused while any VM has it, as going back would be.
             CompletionStage<String> before = request.forget()
                     ? CompletableFuture.completedStage(null)
@@ -259,10 +296,13 @@ final class VolumeContentRoutes {
         return catalog().current().thenCompose(picture -> {
             VolumeEntry volume = VolumeRoutes.find(picture, name);
             if (sizeMib < volume.sizeMib()) {
-                throw new ClusterException(ErrorCode.REFUSED,
-                        "volume " + name + " has " + volume.sizeMib() + " MiB and can only grow: copy its files into a smaller one");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "volume " + name + " has " + volume.sizeMib()
+                                + " MiB and can only grow: copy its files into a smaller one");
             }
-            return ask(picture, Verb.GROW, name, volume.sized(sizeMib), volume.origin()).thenCompose(done -> grown(name, done, sizeMib));
+            return ask(picture, Verb.GROW, name, volume.sized(sizeMib), volume.origin())
+                    .thenCompose(done -> grown(name, done, sizeMib));
         });
     }
 
@@ -271,7 +311,10 @@ final class VolumeContentRoutes {
         done.reply().orThrow();
         return catalog().change("noting the size of volume " + name, picture -> {
             VolumeEntry volume = VolumeRoutes.find(picture, name);
-            return put(picture, name, volume.sized(Math.max(sizeMib, volume.sizeMib())).filled(true));
+            return put(
+                    picture,
+                    name,
+                    volume.sized(Math.max(sizeMib, volume.sizeMib())).filled(true));
         });
     }
 }

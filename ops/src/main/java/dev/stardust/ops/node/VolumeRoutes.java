@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -15,7 +14,7 @@ import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.spec.EditDistance;
+import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.util.List;
@@ -86,8 +85,10 @@ final class VolumeRoutes {
     }
 
     static VolumeSnapshot findSnapshot(Picture picture, String name) {
-        return picture.find(Kind.VOLUME_SNAPSHOTS, name).orElseThrow(() -> new ClusterException(
-                ErrorCode.NOT_FOUND, "there is no snapshot " + name + ": see 'stardust volume ls --snapshots'"));
+        return picture.find(Kind.VOLUME_SNAPSHOTS, name)
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "there is no snapshot " + name + ": see 'stardust volume ls --snapshots'"));
     }
 
     static void requireRight(String wrong) {

@@ -34,7 +34,8 @@ public final class Snapshots {
                     "Starts VMs that go on from the same moment as another, or as a snapshot.")
             .asJob();
     public static final Operation<Compared, Diff> DIFF = Operation.post(
-            "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "What has changed since a snapshot.").asJob();
+                    "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "What has changed since a snapshot.")
+            .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
             "/snapshots/{snapshot}", Named.class, "Forgets a snapshot; others, and VMs that came of it, stay whole.");
 

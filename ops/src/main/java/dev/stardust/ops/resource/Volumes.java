@@ -7,16 +7,40 @@ public final class Volumes {
     public static final Operation<Void, Volume[]> LIST = Operation.get("/volumes", Volume[].class, "The volumes.");
     public static final Operation<Create, Volume> CREATE = Operation.post(
             "/volumes", Create.class, Volume.class, "Makes a volume; its disk is made when a VM uses it first.");
-    public static final Operation<Void, Named> REMOVE =
-            Operation.delete("/volumes/{volume}", Named.class, "Removes a volume that no VM has, with all in it, or a snapshot of one.");
+    public static final Operation<Void, Named> REMOVE = Operation.delete(
+            "/volumes/{volume}", Named.class, "Removes a volume that no VM has, with all in it, or a snapshot of one.");
     public static final Operation<Void, Moment[]> SNAPSHOTS =
             Operation.get("/volume-snapshots", Moment[].class, "The snapshots of volumes, the oldest first.");
-    public static final Operation<Keep, Moment> SNAPSHOT = Operation.post("/volumes/{volume}/snapshots", Keep.class, Moment.class, "Keeps what is in a volume now.").asJob();
-    public static final Operation<Void, Moment> EXPORT = Operation.post("/volumes/{volume}/export", Void.class, Moment.class, "Tells what a volume as it is now, or a snapshot of one, is made of.").asJob();
-    public static final Operation<Copies, Volume[]> CLONE = Operation.post("/volumes/{volume}/clones", Copies.class, Volume[].class, "Makes volumes that begin as another is now, or as a snapshot of one.").asJob();
-    public static final Operation<FromFile, Volume> IMPORT = Operation.post("/volumes/{volume}/import", FromFile.class, Volume.class, "Makes a volume of a folder, a tar, or a disk that is an ext4.").asJob();
-    public static final Operation<GoBack, WentBack> RESET = Operation.post("/volumes/{volume}/reset", GoBack.class, WentBack.class, "Takes a volume back to how it began, or to a snapshot.").asJob();
-    public static final Operation<Resize, Volume> RESIZE = Operation.post("/volumes/{volume}/resize", Resize.class, Volume.class, "Makes a volume larger.").asJob();
+    public static final Operation<Keep, Moment> SNAPSHOT = Operation.post(
+                    "/volumes/{volume}/snapshots", Keep.class, Moment.class, "Keeps what is in a volume now.")
+            .asJob();
+    public static final Operation<Void, Moment> EXPORT = Operation.post(
+                    "/volumes/{volume}/export",
+                    Void.class,
+                    Moment.class,
+                    "Tells what a volume as it is now, or a snapshot of one, is made of.")
+            .asJob();
+    public static final Operation<Copies, Volume[]> CLONE = Operation.post(
+                    "/volumes/{volume}/clones",
+                    Copies.class,
+                    Volume[].class,
+                    "Makes volumes that begin as another is now, or as a snapshot of one.")
+            .asJob();
+    public static final Operation<FromFile, Volume> IMPORT = Operation.post(
+                    "/volumes/{volume}/import",
+                    FromFile.class,
+                    Volume.class,
+                    "Makes a volume of a folder, a tar, or a disk that is an ext4.")
+            .asJob();
+    public static final Operation<GoBack, WentBack> RESET = Operation.post(
+                    "/volumes/{volume}/reset",
+                    GoBack.class,
+                    WentBack.class,
+                    "Takes a volume back to how it began, or to a snapshot.")
+            .asJob();
+    public static final Operation<Resize, Volume> RESIZE = Operation.post(
+                    "/volumes/{volume}/resize", Resize.class, Volume.class, "Makes a volume larger.")
+            .asJob();
 
     private Volumes() {}
 

@@ -166,6 +166,8 @@ final class ImageStoreCommandsTest {
         assertEquals("disk\ntwin\n", CliRun.good("image", "ls", "-q", "--store", store), "it takes -a");
         CliRun.good("image", "prune", "-af", "--store", store);
         assertEquals("", CliRun.good("image", "ls", "-q", "--store", store));
-        assertEquals(CliException.NOT_FOUND, CliRun.of("image", "inspect", "--store", store, "disk").code());
+        assertEquals(
+                CliException.NOT_FOUND,
+                CliRun.of("image", "inspect", "--store", store, "disk").code());
     }
 }

@@ -1,16 +1,16 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
-import java.time.Instant;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -185,8 +185,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private Behavior<Command> onTidy(Tidy m) {
         if (catalog.leaderTerm().isPresent()) {
- snapshots.tick();
- }
+            snapshots.tick();
+        }
         if (decides()) {
             getContext()
                     .pipeToSelf(

@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.VolumeMount;
@@ -27,7 +27,7 @@ final class VolumePlan {
      */
     VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
         this.picture = picture;
- there = picture.volumes();
+        there = picture.volumes();
         there.forEach((name, volume) -> sizesMib.put(name, volume.sizeMib()));
         wanted.forEach(vm -> takeSizes(vm, back));
         wanted.forEach(vm -> vms.add(sized(vm)));
@@ -57,14 +57,23 @@ final class VolumePlan {
 
     private void requireFilled(String volume) {
         if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
-            throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " has not got its content yet: if its copy broke off, 'stardust volume reset " + volume + "' tries again");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "volume " + volume + " has not got its content yet: if its copy broke off, 'stardust volume reset "
+                            + volume + "' tries again");
         }
     }
 
     private void requireAlone(String vm, VolumeMount volume) {
-        picture.usersOf(volume.name()).stream().filter(other -> !other.equals(vm)).findFirst().ifPresent(other -> {
-            throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume.name() + " would shrink back to " + volume.sizeMib() + " MiB, and VM " + other + " has it too: remove that VM first");
-        });
+        picture.usersOf(volume.name()).stream()
+                .filter(other -> !other.equals(vm))
+                .findFirst()
+                .ifPresent(other -> {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "volume " + volume.name() + " would shrink back to " + volume.sizeMib() + " MiB, and VM "
+                                    + other + " has it too: remove that VM first");
+                });
     }
 
     private VmEntry sized(VmEntry vm) {
@@ -93,7 +102,8 @@ final class VolumePlan {
         for (int i = 0; i < vms.size(); i++) {
             for (VolumeMount volume : vms.get(i).spec().extras().volumes()) {
                 VolumeEntry made = new VolumeEntry(hostOf.apply(i), volume.sizeMib(), volume.content());
-                used.putIfAbsent(volume.name(), there.getOrDefault(volume.name(), made).sized(volume.sizeMib()));
+                used.putIfAbsent(
+                        volume.name(), there.getOrDefault(volume.name(), made).sized(volume.sizeMib()));
             }
         }
         return used;

@@ -1,28 +1,28 @@
 package dev.stardust.scheduler.snapshot;
 
-import org.slf4j.LoggerFactory;
-import java.time.Instant;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.HashMap;
-import org.slf4j.Logger;
 import dev.stardust.cluster.protocol.Causes;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.vm.actor.HostDesk;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import java.util.Set;
-import java.util.function.Supplier;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.List;
-import java.util.function.Function;
-import dev.stardust.vm.catalog.Kind;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
-import java.util.Map;
-import java.util.ArrayList;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.SnapshotPolicy;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes the snapshots that policies ask for, one at a time on each host, and removes those that they keep no more. What is due follows
@@ -75,7 +75,9 @@ public final class ScheduledSnapshots {
             if (entry.snapshots() != null
                     && !restsUntil.containsKey(vm)
                     && entry.snapshots().isDue(made.getOrDefault(vm, Map.of()).values(), now)) {
-                picture.find(Kind.PLACEMENTS, vm).ifPresent(at -> due.computeIfAbsent(at.host(), none -> new ArrayList<>()).add(vm));
+                picture.find(Kind.PLACEMENTS, vm)
+                        .ifPresent(at -> due.computeIfAbsent(at.host(), none -> new ArrayList<>())
+                                .add(vm));
             }
         });
         due.keySet().retainAll(picture.living());
@@ -86,7 +88,8 @@ public final class ScheduledSnapshots {
         Map<String, Map<String, Instant>> made = new HashMap<>();
         picture.all(Kind.SNAPSHOTS).forEach((name, entry) -> {
             if (entry.scheduled() != null) {
-                made.computeIfAbsent(entry.spec().name(), none -> new HashMap<>()).put(name, Instant.parse(entry.made()));
+                made.computeIfAbsent(entry.spec().name(), none -> new HashMap<>())
+                        .put(name, Instant.parse(entry.made()));
             }
         });
         return made;
@@ -102,7 +105,8 @@ public final class ScheduledSnapshots {
         restsUntil.put(vm, clock.get().plusSeconds(restS));
         long settledMs = clock.get().minusSeconds(restS).toEpochMilli();
         return hosts.look(host, vm)
-                .thenCompose(view -> view.filter(is -> is.in(VmState.RUNNING) && is.sinceMs() <= settledMs).isEmpty()
+                .thenCompose(view -> view.filter(is -> is.in(VmState.RUNNING) && is.sinceMs() <= settledMs)
+                                .isEmpty()
                         ? CompletableFuture.<Void>completedStage(null)
                         : desk.create(vm, policy.how(), LABEL)
                                 .thenCompose(made -> catalog.current())

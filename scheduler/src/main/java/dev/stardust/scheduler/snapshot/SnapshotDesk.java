@@ -1,31 +1,31 @@
 package dev.stardust.scheduler.snapshot;
 
-import org.apache.pekko.actor.typed.ActorRef;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Keeping;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.time.Instant;
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.HostActor;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.BaseSaver;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.Picture;
-import java.time.Duration;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.List;
-import java.time.temporal.ChronoUnit;
-import dev.stardust.vm.catalog.Kind;
-import java.util.Map;
-import dev.stardust.cluster.registry.Compare;
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.Catalog;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /** Has hosts keep VMs as they are, and the registry name and forget what was kept. */
 public final class SnapshotDesk {
@@ -83,19 +83,26 @@ public final class SnapshotDesk {
     /** Has its host keep a VM as it is now; nothing names that yet. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
-        return this.<BaseSaver.Saved>ask(picture, host, "keeping VM " + vm + " as it is", told -> new HostActor.SaveBase(vm, vm, "", how, told))
+        return this.<BaseSaver.Saved>ask(
+                        picture,
+                        host,
+                        "keeping VM " + vm + " as it is",
+                        told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
-                    return new BaseSaver.Saved(saved.entry(), sized(picture, saved.spec()), saved.storedBytes(), saved.pausedUs(), "");
+                    return new BaseSaver.Saved(
+                            saved.entry(), sized(picture, saved.spec()), saved.storedBytes(), saved.pausedUs(), "");
                 });
     }
 
     /** Asks a living host for what may take hours; fails soon when its node dies or begins anew, and so will never answer. */
-    public <R> CompletionStage<R> ask(Picture picture, String host, String what, Function<ActorRef<R>, HostActor.Command> message) {
+    public <R> CompletionStage<R> ask(
+            Picture picture, String host, String what, Function<ActorRef<R>, HostActor.Command> message) {
         requireKeeps(picture, host);
-        CompletableFuture<R> answer = hosts.ask(host, SAVE_TIMEOUT, what, message).toCompletableFuture();
+        CompletableFuture<R> answer =
+                hosts.ask(host, SAVE_TIMEOUT, what, message).toCompletableFuture();
         failWithNode(picture, host, what, answer);
         return answer;
     }
@@ -103,9 +110,11 @@ public final class SnapshotDesk {
     private void failWithNode(Picture asked, String host, String what, CompletableFuture<?> answer) {
         if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
             answer.completeExceptionally(new ClusterException(
-                    ErrorCode.REFUSED, "host " + asked.hostName(host) + " went away while " + what + ": try again once it is back"));
+                    ErrorCode.REFUSED,
+                    "host " + asked.hostName(host) + " went away while " + what + ": try again once it is back"));
         } else if (!answer.isDone()) {
-            CompletableFuture.delayedExecutor(LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS).execute(() -> failWithNode(asked, host, what, answer));
+            CompletableFuture.delayedExecutor(LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS)
+                    .execute(() -> failWithNode(asked, host, what, answer));
         }
     }
 
@@ -114,14 +123,17 @@ public final class SnapshotDesk {
         if (!picture.hosts().get(host).savesVms()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + picture.hostName(host) + " runs an older Stardust, which keeps no snapshots: upgrade it first");
+                    "host " + picture.hostName(host)
+                            + " runs an older Stardust, which keeps no snapshots: upgrade it first");
         }
     }
 
     /** Volumes may have grown since their VM was made; what is only read is taken as large as it will be. */
     private static ResolvedSpec sized(Picture picture, ResolvedSpec vm) {
         return vm.withVolumes(vm.extras().volumes().stream()
-                .map(mount -> picture.find(Kind.VOLUMES, mount.name()).map(volume -> mount.sized(mount.readOnly() ? 0 : volume.sizeMib())).orElse(mount))
+                .map(mount -> picture.find(Kind.VOLUMES, mount.name())
+                        .map(volume -> mount.sized(mount.readOnly() ? 0 : volume.sizeMib()))
+                        .orElse(mount))
                 .toList());
     }
 
@@ -144,7 +156,10 @@ public final class SnapshotDesk {
                 then.add(Kind.VMS.put(vm, now.at(name)));
             }
             return new Change<>(
-                    List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name), picture.unchanged(Kind.VMS, vm)),
+                    List.of(
+                            picture.unchanged(Kind.SNAPSHOTS, name),
+                            picture.unchanged(Kind.BASES, name),
+                            picture.unchanged(Kind.VMS, vm)),
                     then,
                     Map.entry(name, entry));
         });

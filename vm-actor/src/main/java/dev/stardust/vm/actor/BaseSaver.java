@@ -1,10 +1,10 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.List;

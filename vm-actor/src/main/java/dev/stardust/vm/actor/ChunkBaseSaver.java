@@ -1,8 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.chunk.store.ChunkTier;
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -15,6 +12,8 @@ import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
@@ -30,6 +29,7 @@ import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -104,8 +104,7 @@ public final class ChunkBaseSaver implements BaseSaver {
     @Override
     public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         CompletableFuture<Void> over = new CompletableFuture<>();
-        CompletableFuture<Void> before =
-                lineUp(vm.name(), over);
+        CompletableFuture<Void> before = lineUp(vm.name(), over);
         CompletionStage<Kept> kept = turn(vm.name(), before)
                 .thenCompose(free -> moment.line() == null
                         ? moment.ready().<Void>thenApply(now -> null)
@@ -224,7 +223,9 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     /** What a worker of an older version does not do ahead it does in time. */
     private CompletionStage<?> ahead(VmRecord vm, RemoteMachine machine, Keeping how) {
- if (how.disksAlone()) { return CompletableFuture.completedStage(null); }
+        if (how.disksAlone()) {
+            return CompletableFuture.completedStage(null);
+        }
         return machine.request(
                         BaseExport.AHEAD, Map.of("folder", folder(vm.name()).toString()), exportTimeout(vm))
                 .exceptionally(failure -> null);
@@ -243,7 +244,13 @@ public final class ChunkBaseSaver implements BaseSaver {
                 .thenCompose(paused -> machine.saveState())
                 .thenCompose(state -> machine.request(
                                 BaseExport.OP,
-                                Map.of("folder", folder.toString(), "segments", segments, BaseExport.DISKS_ALONE, how.disksAlone()),
+                                Map.of(
+                                        "folder",
+                                        folder.toString(),
+                                        "segments",
+                                        segments,
+                                        BaseExport.DISKS_ALONE,
+                                        how.disksAlone()),
                                 exportTimeout(vm))
                         .thenApply(done -> new Kept(
                                 folder,
@@ -299,7 +306,8 @@ public final class ChunkBaseSaver implements BaseSaver {
             NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
             try (held) {
                 if (order.verb() != VolumeOrder.Verb.REPLACE) {
-                    wanted = wanted.now(disks.seal(volumes.layers(order.volume()), ring).hex());
+                    wanted = wanted.now(
+                            disks.seal(volumes.layers(order.volume()), ring).hex());
                     ring.sync();
                 }
                 if (!read) {
@@ -392,7 +400,10 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     private Saved stored(VmRecord vm, Kept kept, Keeping how) throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(how.level()));
-        String memory = how.disksAlone() ? null : ManifestStore.write(memory(kept, vm.spec().memoryMib(), sink), sink).hex();
+        String memory = how.disksAlone()
+                ? null
+                : ManifestStore.write(memory(kept, vm.spec().memoryMib(), sink), sink)
+                        .hex();
         String state = how.disksAlone() ? null : state(kept, vm, sink);
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.spec().disks().size(); i++) {

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -12,6 +11,7 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;

@@ -1,12 +1,12 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.DeviceFault;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -209,7 +209,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(Act.class, this::onAct)
                 .onMessage(DeleteVolume.class, this::onDeleteVolume)
                 .onMessage(VolumeOrder.class, this::onVolumeOrder)
-.onMessage(Describe.class, this::onDescribe)
+                .onMessage(Describe.class, this::onDescribe)
                 .onMessage(GuestRequest.class, m -> at(() -> guestDesk.answer(m)))
                 .onMessage(HostGuests.News.class, m -> at(() -> hostGuests.hear(m)))
                 .onMessage(SaveBase.class, this::onSaveBase)
@@ -397,7 +397,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
             return this;
         }
-        String used = volumes.inTheWay(m.vm(), kept.record().spec().extras().volumes().stream().filter(volume -> !volume.readOnly()).toList());
+        String used = volumes.inTheWay(
+                m.vm(),
+                kept.record().spec().extras().volumes().stream()
+                        .filter(volume -> !volume.readOnly())
+                        .toList());
         if (!used.isEmpty()) {
             m.replyTo().tell(BaseSaver.Saved.failed(used));
             return this;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -8,6 +7,7 @@ import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
@@ -114,7 +114,8 @@ final class HostVolumes {
         if (volume.content() != null) {
             Manifest content = ManifestStore.read(ChunkId.ofHex(volume.content()), chunks);
             if (content.sizeBytes() < volume.sizeMib() * BYTES_PER_MIB) {
-                whole = volume.now(ManifestStore.write(content.sized(volume.sizeMib() * BYTES_PER_MIB), ring).hex());
+                whole = volume.now(ManifestStore.write(content.sized(volume.sizeMib() * BYTES_PER_MIB), ring)
+                        .hex());
                 ring.sync();
             }
         }

@@ -363,7 +363,9 @@ public final class LocalVmHost implements VmHost {
     DiskLayers layers(ResolvedSpec vm, int disk, int layer) throws IOException {
         // By what it was when it was frozen: a deploy may have given it other volumes since.
         int own = vm.disks().size();
-        DiskLayers layers = disk < own ? VmDisks.layers(folder(vm.name()), disk) : volumes().layers(vm.extras().volumes().get(disk - own).name());
+        DiskLayers layers = disk < own
+                ? VmDisks.layers(folder(vm.name()), disk)
+                : volumes().layers(vm.extras().volumes().get(disk - own).name());
         if (layers.top() < layer) {
             throw new IOException("VM " + vm.name() + " was removed or made anew meanwhile");
         }

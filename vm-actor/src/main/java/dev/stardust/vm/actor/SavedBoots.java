@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
@@ -9,6 +8,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -1,15 +1,15 @@
 package dev.stardust.vm.actor;
 
-import java.util.function.Consumer;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Set;
-import java.util.function.Supplier;
-import java.util.List;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Map;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** Lets one at a time have a volume of this host: a VM that writes, VMs that read, or an order. For the host's actor alone. */
 final class VolumeDesk {
@@ -42,7 +42,10 @@ final class VolumeDesk {
 
     private List<VolumeUse> uses() {
         return vms.values().stream()
-                .map(kept -> new VolumeUse(kept.record().name(), kept.view().state(), kept.record().spec().extras().volumes()))
+                .map(kept -> new VolumeUse(
+                        kept.record().name(),
+                        kept.view().state(),
+                        kept.record().spec().extras().volumes()))
                 .toList();
     }
 
@@ -52,7 +55,8 @@ final class VolumeDesk {
         if (users.isEmpty()) {
             alone(volume, () -> host.deleteVolume(volume), (how, nothing) -> reply.accept(how));
         } else {
-            reply.accept(VmReply.failed("", ErrorCode.CONFLICT, "volume " + volume + " is of these VMs: " + String.join(", ", users)));
+            reply.accept(VmReply.failed(
+                    "", ErrorCode.CONFLICT, "volume " + volume + " is of these VMs: " + String.join(", ", users)));
         }
     }
 
@@ -66,7 +70,8 @@ final class VolumeDesk {
         } else if (VolumeUse.of(volume, uses()).stream().anyMatch(bases::isBusy)) {
             refuse(order, workedOn(volume), null);
         } else {
-            alone(volume, () -> bases.atVolume(order, reader != null), (how, content) -> order.replyTo().tell(new VolumeOrder.Done(how, content, null)));
+            alone(volume, () -> bases.atVolume(order, reader != null), (how, content) -> order.replyTo()
+                    .tell(new VolumeOrder.Done(how, content, null)));
         }
     }
 

@@ -1,15 +1,15 @@
 package dev.stardust.vm.bundle;
 
-import java.io.IOException;
-import java.util.List;
-import dev.stardust.chunk.offline.NewFile;
-import dev.stardust.chunk.manifest.Manifest;
-import java.io.RandomAccessFile;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.nio.file.Path;
+import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import java.util.stream.IntStream;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.offline.NewFile;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.IntStream;
 
 /** Writes a disk of a cluster into a file of this machine; each chunk is checked here. */
 public final class DiskDownload {
@@ -17,14 +17,17 @@ public final class DiskDownload {
 
     /** Makes a sparse file, which is there whole and durable or not at all. */
     public static void write(ChunkBatch.Node node, String manifest, Path target, Progress progress) throws IOException {
-        Manifest disk = ManifestStore.read(ChunkId.ofHex(manifest), id -> ChunkBatch.ask(node, List.of(id)).get(0));
+        Manifest disk = ManifestStore.read(
+                ChunkId.ofHex(manifest), id -> ChunkBatch.ask(node, List.of(id)).get(0));
         NewFile.write(target, file -> {
             file.truncate(disk.sizeBytes());
             long total = disk.dataBytes();
             long done = 0;
             try (RandomAccessFile out = new RandomAccessFile(file.path().toFile(), "rw")) {
                 for (int first = 0; first < disk.count(); first += ChunkBatch.MOST) {
-                    List<ChunkId> ids = IntStream.range(first, Math.min(disk.count(), first + ChunkBatch.MOST)).mapToObj(disk::id).toList();
+                    List<ChunkId> ids = IntStream.range(first, Math.min(disk.count(), first + ChunkBatch.MOST))
+                            .mapToObj(disk::id)
+                            .toList();
                     int extent = first;
                     for (byte[] chunk : ChunkBatch.ask(node, ids)) {
                         out.seek(disk.offset(extent++));

@@ -23,7 +23,13 @@ import java.util.Objects;
  * @param scheduled true if its VM's policy made it, and may remove it; else null
  */
 public record SnapshotEntry(
-        ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs, Boolean scheduled) {
+        ResolvedSpec spec,
+        String made,
+        String message,
+        String parent,
+        long ownBytes,
+        long pausedUs,
+        Boolean scheduled) {
     /** One that somebody asked for. */
     public SnapshotEntry(ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs) {
         this(spec, made, message, parent, ownBytes, pausedUs, null);

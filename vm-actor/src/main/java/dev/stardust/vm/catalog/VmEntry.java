@@ -1,7 +1,7 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.Map;
 
@@ -29,7 +29,8 @@ public record VmEntry(
         Map<String, String> labels,
         Boolean passing,
         String at,
-        ResolvedSpec first, SnapshotPolicy snapshots) {
+        ResolvedSpec first,
+        SnapshotPolicy snapshots) {
     /** One of which nobody notes anything. */
     public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command) {
         this(spec, deployment, host, asked, command, null, null, null, null, null);
@@ -39,7 +40,16 @@ public record VmEntry(
     public static VmEntry of(VmSpec said, ResolvedSpec spec, String deployment, String host) {
         Map<String, String> labels = said.labels().isEmpty() ? null : said.labels();
         return new VmEntry(
-                spec, deployment, host, digest(said), digest(said.workload()), labels, null, said.base(), null, said.snapshots());
+                spec,
+                deployment,
+                host,
+                digest(said),
+                digest(said.workload()),
+                labels,
+                null,
+                said.base(),
+                null,
+                said.snapshots());
     }
 
     private static String digest(Object spec) {
@@ -78,7 +88,9 @@ public record VmEntry(
 
     /** The same as it was made. */
     public VmEntry asMade() {
-        return first == null ? this : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null, snapshots);
+        return first == null
+                ? this
+                : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null, snapshots);
     }
 
     public String group() {

@@ -1,7 +1,7 @@
 package dev.stardust.vm.catalog;
 
-import java.time.temporal.ChronoUnit;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 
 /**
  * What was in a volume at one moment; the value of the registry key {@code volume-snapshots/VOLUME@NAME}.
@@ -12,6 +12,7 @@ import java.time.Instant;
 public record VolumeSnapshot(String content, int sizeMib, String made) {
     /** One of this moment. */
     public static VolumeSnapshot now(String content, int sizeMib) {
-        return new VolumeSnapshot(content, sizeMib, Instant.now().truncatedTo(ChronoUnit.MILLIS).toString());
+        return new VolumeSnapshot(
+                content, sizeMib, Instant.now().truncatedTo(ChronoUnit.MILLIS).toString());
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.vm.disk;
 
-import java.util.function.Function;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.machine.LocalMachine;
@@ -20,6 +19,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 
 /**
  * In a worker: a machine's RAM is written into a folder, since it is the worker's alone, and its disks are frozen. All of RAM is written
@@ -50,7 +50,13 @@ public final class BaseExport {
 
     /** The operation for a worker. */
     public static Map<String, WorkerOp> ops() {
-        return Map.of(OP, op(args -> args.path(DISKS_ALONE).asBoolean() ? (vm, folder, ends) -> freeze(vm, folder) : BaseExport::export), AHEAD, op(args -> BaseExport::ahead));
+        return Map.of(
+                OP,
+                op(args -> args.path(DISKS_ALONE).asBoolean()
+                        ? (vm, folder, ends) -> freeze(vm, folder)
+                        : BaseExport::export),
+                AHEAD,
+                op(args -> BaseExport::ahead));
     }
 
     @FunctionalInterface

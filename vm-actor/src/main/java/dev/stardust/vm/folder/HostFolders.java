@@ -1,7 +1,7 @@
 package dev.stardust.vm.folder;
 
-import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.qemu.Programs;

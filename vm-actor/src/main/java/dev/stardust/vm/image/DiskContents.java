@@ -1,14 +1,14 @@
 package dev.stardust.vm.image;
 
-import java.io.IOException;
 import dev.stardust.chunk.format.BadArchiveException;
-import java.util.function.Consumer;
-import java.util.List;
 import dev.stardust.chunk.format.ExtFiles;
-import java.util.SortedMap;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /** What is on a raw disk, as far as it is ext2, 3 or 4. */
 public final class DiskContents {
@@ -26,7 +26,8 @@ public final class DiskContents {
      *
      * @param notes is told what is left out
      */
-    public static SortedMap<String, ExtFiles.Stamp> files(Path file, Path work, Consumer<String> notes) throws IOException {
+    public static SortedMap<String, ExtFiles.Stamp> files(Path file, Path work, Consumer<String> notes)
+            throws IOException {
         if (isExt(file)) {
             return ExtFiles.stamps(file, 0, work);
         }

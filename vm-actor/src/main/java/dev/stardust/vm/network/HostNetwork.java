@@ -168,8 +168,9 @@ public final class HostNetwork implements AutoCloseable {
             // Workers have no capabilities, and some kernels let them open only a tap that is their user's.
             runner.run(
                     List.of("ip", "-batch", "-"),
-                    "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev " + nic.tap() + " address "
-                            + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge() + " up\n");
+                    "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev "
+                            + nic.tap() + " address " + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge()
+                            + " up\n");
             ports.open(nic, true);
             return nic;
         } catch (NetworkException e) {

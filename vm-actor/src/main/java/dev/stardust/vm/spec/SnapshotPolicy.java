@@ -1,16 +1,16 @@
 package dev.stardust.vm.spec;
 
-import java.util.Collection;
-import java.time.Instant;
-import java.util.Comparator;
 import java.time.Duration;
-import java.util.Set;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.time.temporal.ChronoUnit;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.ArrayList;
 
 /**
  * Snapshots that the cluster makes of a VM by itself, and which of them stay: each that one of the rules keeps.

@@ -129,7 +129,8 @@ final class VmFields {
                 labels,
                 spread,
                 hypervisor,
-                workload, snapshots);
+                workload,
+                snapshots);
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
                         .mapToObj(i -> spec.named(name + "-" + i))

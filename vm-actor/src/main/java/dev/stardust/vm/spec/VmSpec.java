@@ -35,7 +35,7 @@ public record VmSpec(
         String spread,
         Hypervisor hypervisor,
         Workload workload,
- @JsonIgnore SnapshotPolicy snapshots) {
+        @JsonIgnore SnapshotPolicy snapshots) {
     public VmSpec {
         disks = List.copyOf(disks);
         networks = List.copyOf(networks);
@@ -43,8 +43,35 @@ public record VmSpec(
     }
 
     /** One of which snapshots are made only when they are asked for. */
-    public VmSpec(String name, String base, int memoryMib, Cpus cpus, Boot boot, List<Disk> disks, List<Network> networks, Extras extras, boolean strict, Map<String, String> labels, String spread, Hypervisor hypervisor, Workload workload) {
-        this(name, base, memoryMib, cpus, boot, disks, networks, extras, strict, labels, spread, hypervisor, workload, null);
+    public VmSpec(
+            String name,
+            String base,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            List<Disk> disks,
+            List<Network> networks,
+            Extras extras,
+            boolean strict,
+            Map<String, String> labels,
+            String spread,
+            Hypervisor hypervisor,
+            Workload workload) {
+        this(
+                name,
+                base,
+                memoryMib,
+                cpus,
+                boot,
+                disks,
+                networks,
+                extras,
+                strict,
+                labels,
+                spread,
+                hypervisor,
+                workload,
+                null);
     }
 
     /**
@@ -89,6 +116,7 @@ public record VmSpec(
                 labels,
                 spread,
                 hypervisor,
-                workload, snapshots);
+                workload,
+                snapshots);
     }
 }

@@ -1,7 +1,6 @@
 package dev.stardust.vm.worker;
 
 import dev.stardust.hypervisor.memory.ProcessMemory;
-import java.io.IOException;
 import java.util.Collection;
 
 /**
@@ -33,5 +32,4 @@ public record HostMemory(long guestBytes, long hypervisorBytes, long workerBytes
         long guests = node.guestBytes() + workersOwn.guestBytes() + qemus.guestBytes();
         return new HostMemory(guests, qemus.otherBytes(), workersOwn.otherBytes(), node.otherBytes());
     }
-
 }

@@ -1,10 +1,10 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.libc.ListeningSockets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.agent.FakeAgent;
 import dev.stardust.vm.spec.Workload;
 import java.io.ByteArrayOutputStream;

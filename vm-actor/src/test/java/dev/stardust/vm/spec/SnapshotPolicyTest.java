@@ -1,25 +1,28 @@
 package dev.stardust.vm.spec;
 
-import java.time.Instant;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import java.util.TreeMap;
-import java.time.Duration;
-import java.util.Set;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.catalog.Json;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.api.Test;
-import dev.stardust.vm.catalog.Json;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.util.Map;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SnapshotPolicyTest {
     private static final Instant BEGIN = Instant.parse("2026-03-01T00:00:00Z");
 
     private static VmSpec vm(String fields) {
-        return DeploymentSpec.parse("d.yaml", "name: d\nvms: [{name: a, " + fields + "}]").vms().get(0);
+        return DeploymentSpec.parse("d.yaml", "name: d\nvms: [{name: a, " + fields + "}]")
+                .vms()
+                .get(0);
     }
 
     private static SnapshotPolicy policy(String fields) {
@@ -33,7 +36,15 @@ class SnapshotPolicyTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "every: 0m", "every: 5", "every: 1h, keepLast: 0", "every: 1h, level: 20", "every: 1h, keep: 1"})
+    @ValueSource(
+            strings = {
+                "",
+                "every: 0m",
+                "every: 5",
+                "every: 1h, keepLast: 0",
+                "every: 1h, level: 20",
+                "every: 1h, keep: 1"
+            })
     void whatCannotBeIsRefusedAtItsField(String fields) {
         String said = assertThrows(SpecException.class, () -> policy(fields)).getMessage();
         assertTrue(said.contains("snapshots."), said);

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.lab.cases;
 
-import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
+import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.virtio.fs.FolderDevice;
 import java.io.IOException;
