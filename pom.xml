@@ -23,8 +23,8 @@
     <test.jvms>1</test.jvms>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Tags of tests that are left out; for the command line. -->
-    <excludedGroups/>
+    <!-- Tags of tests that are left out: what is long and seldom fails runs by 'stardust soak tests'. -->
+    <excludedGroups>soak</excludedGroups>
     <!-- Modules that have tests of our own VMM (tag kvm) say so: else a JVM would be started to find none. -->
     <vmm.tests.none>true</vmm.tests.none>
     <ordinary.tests.none>false</ordinary.tests.none>

@@ -79,7 +79,7 @@
             <phase>test</phase>
             <configuration>
               <skip>${portable.tests.none}</skip>
-              <rerunFailingTestsCount>${vmm.tests.reruns}</rerunFailingTestsCount>
+              <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <forkCount>1</forkCount>
               <groups>linux-portable</groups>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux-portable</reportsDirectory>

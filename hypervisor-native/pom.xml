@@ -9,6 +9,7 @@
   <artifactId>hypervisor-native</artifactId>
 
   <properties>
+    <test.jvms>2</test.jvms>
     <vmm.tests.none>false</vmm.tests.none>
   </properties>
 

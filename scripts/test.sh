@@ -2,8 +2,10 @@
 
 modules="hypervisor-native cluster chunk-actor vm-actor migration scheduler ops chaos-tests"
 
-run_tests() {
-  local only="" maven=(-B)
+run_tests() { # test or soak, arguments
+  local only="" soak="" maven=(-B)
+  [ "$1" = test ] || soak=1
+  shift
   local usage="usage: stardust test [--only MODULE|CLASS|unit|demo|chaos|linux|linux-portable|store]
        [--hypervisor auto|kvm|qemu] [--without-kvm] [--linux=auto|host|lab]"
   while [ $# -gt 0 ]; do
@@ -30,12 +32,17 @@ run_tests() {
   place_vmm_tests
   rm -rf "$root"/*/target/surefire-reports
   local status=0
+  if [ -n "$soak" ]; then
+    maven+=('-DexcludedGroups=!soak')
+  elif [[ $only == *Test* || -n ${STARDUST_LINUX_CASES:-} ]]; then
+    maven+=(-DexcludedGroups=nothing) # What is asked for by its name runs whole.
+  fi
   if [ -z "$only" ]; then
     test_all || status=1
   else
     test_part "$only" || status=1
   fi
-  java_tool dev.stardust.chaos.report.TestRun "$root" "$vmm_place" ${only:+part} || status=1
+  java_tool dev.stardust.chaos.report.TestRun "$root" "$in_labs" ${only:+part} ${soak:+part} || status=1
   return "$status"
 }
 
@@ -94,23 +101,26 @@ test_part() { # name [what runs it]
 # Tests of our own VMM run on this host's KVM where that runs guests, else in a lab machine (docs/testing.md).
 place_vmm_tests() {
   local found="false false not asked"
-  if [ "$STARDUST_HYPERVISOR" = auto ]; then
+  if [ "$STARDUST_HYPERVISOR" != qemu ]; then
     found=$(timeout 20 "$(java_bin)" "${access_flags[@]}" "${native_flags[@]}" -cp "$(cat "$root/ops/target/classpath")" \
       dev.stardust.hypervisor.machine.KvmProof 2>/dev/null) || found="false false it could not be tried"
   fi
   case "$STARDUST_HYPERVISOR $found" in
     kvm* | auto\ true*)
-      vmm_place=host
+      vmm_place=host in_labs=""
       echo "stardust: tests of our own VMM run on this host's KVM"
       ;;
     *)
-      vmm_place=lab
+      vmm_place=lab in_labs=vmm
       echo "stardust: tests of our own VMM run in lab machines; this host's KVM: ${found#* * }"
       export STARDUST_LINUX=${STARDUST_LINUX:-lab}
       rm -rf "$root"/chaos-tests/target/lab-java
       maven+=(-Dvmm.tests.jvm="$(java_tool dev.stardust.chaos.lab.LabJava "$root/chaos-tests/target/lab-java")")
       maven+=(-Dvmm.tests.reruns=1)
       ;;
+  esac
+  case "${STARDUST_LINUX:-auto} $found" in
+    lab* | auto\ true\ false*) in_labs+=,linux ;;
   esac
 }
 

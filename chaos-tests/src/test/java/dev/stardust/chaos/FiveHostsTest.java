@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What an operator does with a cluster of five hosts, each in a network namespace of its own, in order. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("alone")
 class FiveHostsTest {
     private static final int TIMEOUT_MS = 120_000;
     private static final int CONFLICT = 4;

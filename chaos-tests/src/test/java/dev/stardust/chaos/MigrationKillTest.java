@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.params.provider.CsvSource;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.fault.Extent;
@@ -23,10 +24,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Who is killed in the middle of a migration leaves one owner, one guest and right data; ten times in the soak. */
+/** Who is killed in the middle of a migration leaves one owner, one guest and right data; {@code soak kills} has every victim, ten times. */
 @Tag("alone")
 class MigrationKillTest {
-    private static final int TIMES = 1;
     private static final long SEED = Long.getLong("chaos.seed", System.nanoTime() & 0xffff_ffffL);
     private static final Random RANDOM = new Random(SEED);
 
@@ -53,23 +53,11 @@ class MigrationKillTest {
         }
     }
 
-    static Stream<Arguments> everybody() {
-        List<Arguments> all = new ArrayList<>();
-        for (int turn = 1; turn <= TIMES; turn++) {
-            for (Victim victim : Victim.values()) {
-                for (Extent extent : Extent.values()) {
-                    all.add(Arguments.of(victim, extent, turn));
-                }
-            }
-        }
-        return all.stream();
-    }
-
-    @ParameterizedTest(name = "{0} {1} turn {2}")
-    @MethodSource("everybody")
-    void oneOwnerOneGuestAndRightDataAfterwards(Victim victim, Extent extent, int turn)
+    @ParameterizedTest(name = "{0} {1}")
+    @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
+    void oneOwnerOneGuestAndRightDataAfterwards(Victim victim, Extent extent)
             throws IOException, InterruptedException {
-        String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0) + turn;
+        String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0);
         KillPlan plan = KillPlan.random(vm.toLowerCase(java.util.Locale.ROOT), victim, extent, calmMs, RANDOM);
         KillResult result = kills.run(plan);
         System.out.println(plan + " -> " + result.outcome() + ", settled after " + result.settledMs() + " ms");

@@ -18,6 +18,7 @@ final class LabProgram {
             "-Xshare:auto",
             "-Xms256m",
             "-Xmx512m",
+            "-Dstardust.election.ms=5000", // voters answer each other within seconds here
             "-Dstardust.rest.ms=40"); // each wake-up takes the CPU from a guest, which QEMU lets pay for it dearly
 
     private LabProgram() {}

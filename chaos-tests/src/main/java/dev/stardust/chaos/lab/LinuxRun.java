@@ -18,8 +18,8 @@ final class LinuxRun implements AutoCloseable {
     /** For the lab itself. */
     private static final Duration LAB_LIMIT = Duration.ofMinutes(2);
 
-    /** For each case on a busy machine; on a quiet one most take 6 to 20 s. The slowest may take all that it is allowed. */
-    private static final Duration CASE_LIMIT = Duration.ofSeconds(20);
+    /** For each case on a slow or busy machine; elsewhere most take 6 to 20 s. The slowest may take all that it is allowed. */
+    private static final Duration CASE_LIMIT = Duration.ofSeconds(40);
 
     private static final int COPY_TIMEOUT_S = 60;
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.report;
 
+import java.io.UncheckedIOException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -23,9 +24,6 @@ import javax.xml.stream.XMLStreamReader;
  * nowhere. All tests are listed in {@code target/tests.txt}, the same on every host.
  */
 public final class TestRun {
-    /** Reports of tests of our own VMM, which run on the host's KVM or in lab machines. */
-    private static final Set<String> VMM = Set.of("vmm", "linux");
-
     private static final int MOST_OF_A_MESSAGE = 300;
 
     private final Map<String, Integer> tests = new TreeMap<>();
@@ -43,11 +41,11 @@ public final class TestRun {
     private TestRun() {}
 
     /** Reads what is below the modules of a project. */
-    static TestRun read(Path project, String vmmPlace) throws IOException {
+    static TestRun read(Path project, List<String> inLabs) throws IOException {
         TestRun run = new TestRun();
         for (Path report : found(project, "target/surefire-reports", "TEST-.*\\.xml")) {
             String folder = report.getParent().getFileName().toString();
-            String place = VMM.contains(folder) && vmmPlace.equals("lab") ? "in lab machines" : "on this host";
+            String place = inLabs.contains(folder) ? "in lab machines" : "on this host";
             run.add(report, place);
         }
         return run;
@@ -146,12 +144,22 @@ public final class TestRun {
                     files.map(file -> built.relativize(file).toString())
                             .filter(name -> name.matches(".*Test\\.class") && !name.contains("$"))
                             .map(name -> name.replaceAll("\\.class$", "").replace('/', '.'))
-                            .filter(name -> !classes.contains(name))
+                            .filter(name -> !classes.contains(name) && !isSoak(module, name))
                             .forEach(missing::add);
                 }
             }
         }
         return missing;
+    }
+
+    /** Whether the whole class is left to {@code stardust soak tests}. */
+    private static boolean isSoak(Path module, String type) {
+        Path source = module.resolve("src/test/java/" + type.replace('.', '/') + ".java");
+        try {
+            return Files.exists(source) && Files.readAllLines(source).contains("@Tag(\"soak\")");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private void tell(PrintStream out) {
@@ -165,8 +173,8 @@ public final class TestRun {
     }
 
     /** Tells what became of it; 0 if all that was to run did, and well. */
-    static int judge(Path project, String vmmPlace, boolean whole, PrintStream out) throws IOException {
-        TestRun run = read(project, vmmPlace);
+    static int judge(Path project, List<String> inLabs, boolean whole, PrintStream out) throws IOException {
+        TestRun run = read(project, inLabs);
         run.tell(out);
         List<String> missing = whole ? run.ranNowhere(project) : List.of();
         missing.forEach(name -> out.println("stardust: ran nowhere: " + name));
@@ -183,8 +191,8 @@ public final class TestRun {
         return run.failed.isEmpty() && missing.isEmpty() && run.skipped.isEmpty() && run.passed > 0 ? 0 : 1;
     }
 
-    /** Arguments: the project's folder, where tests of our own VMM ran, and a word if only a part of all tests was meant to run. */
+    /** Arguments: the project's folder, the folders of reports whose tests ran in labs, and a word if only a part of all tests was meant to run. */
     public static void main(String[] args) throws IOException {
-        System.exit(judge(Path.of(args[0]), args[1], args.length < 3, System.out));
+        System.exit(judge(Path.of(args[0]), List.of(args[1].split(",")), args.length < 3, System.out));
     }
 }

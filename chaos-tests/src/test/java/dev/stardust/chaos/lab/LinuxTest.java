@@ -1,5 +1,8 @@
 package dev.stardust.chaos.lab;
 
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.ArrayList;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.lab.cases.LinuxCases;
@@ -22,7 +25,6 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /** Unmodified Linux under our VMM: a test for each case, which run together in a few labs or on this host. */
 @Tag("linux")
-@TestMethodOrder(OrderAnnotation.class)
 class LinuxTest {
     private static final Path FOLDER = Path.of("target", "lab").toAbsolutePath();
 
@@ -39,10 +41,10 @@ class LinuxTest {
             .filter(name -> !name.isBlank())
             .toList();
 
+    /** Two labs of about the same length: a boot, the devices, a root, the agent and a restore. */
+    private static final Set<String> USUAL = Set.of("host-kvm", "test-guest", "pvh", "devices", "root", "agent");
+
     private static LinuxRun run;
-    private static Future<List<Verdict>> simple;
-    private static Future<List<Verdict>> discs;
-    private static Future<List<Verdict>> nodeParts;
 
     @BeforeAll
     static void start() throws IOException {
@@ -51,19 +53,15 @@ class LinuxTest {
         if (!ONLY.isEmpty()) {
             System.out.println("LinuxTest: only " + ONLY + ", as STARDUST_LINUX_CASES says");
         }
-        // The longest first.
-        nodeParts = LABS.submit(() -> lab("node-parts", LinuxCases.withNodeParts()));
-        discs = LABS.submit(() -> lab("discs", LinuxCases.withDiscs()));
-        simple = LABS.submit(() -> lab("simple", LinuxCases.simple()));
     }
 
-    private static List<Verdict> lab(String name, List<LinuxCase> cases) throws IOException {
-        List<LinuxCase> chosen = chosen(cases);
-        return chosen.isEmpty() ? List.of() : run.run(name, chosen);
+    private static Future<List<Verdict>> lab(String name, List<LinuxCase> cases) {
+        return LABS.submit(() -> cases.isEmpty() ? List.of() : run.run(name, cases));
     }
 
-    private static List<LinuxCase> chosen(List<LinuxCase> cases) {
+    private static List<LinuxCase> chosen(List<LinuxCase> cases, Predicate<LinuxCase> wanted) {
         return cases.stream()
+                .filter(wanted)
                 .filter(each -> ONLY.isEmpty() || ONLY.contains(each.name()))
                 .toList();
     }
@@ -76,29 +74,31 @@ class LinuxTest {
     }
 
     @TestFactory
-    @Order(1)
-    Stream<DynamicTest> simple() throws Exception {
-        return tests(simple.get());
+    Stream<DynamicTest> usual() throws Exception {
+        return inLabs(each -> USUAL.contains(each.name()));
     }
 
     @TestFactory
-    @Order(2)
-    Stream<DynamicTest> withDiscs() throws Exception {
-        return tests(discs.get());
+    @Tag("soak")
+    Stream<DynamicTest> others() throws Exception {
+        return inLabs(each -> !USUAL.contains(each.name()));
     }
 
-    @TestFactory
-    @Order(3)
-    Stream<DynamicTest> withNodeParts() throws Exception {
-        return tests(nodeParts.get());
-    }
-
-    /** When all others are over: such a lab takes both processors, and shares them badly. */
-    @TestFactory
-    @Order(4)
-    Stream<DynamicTest> withSeveralCpus() throws IOException {
-        List<LinuxCase> chosen = chosen(LinuxCases.withSeveralCpus());
-        return tests(chosen.isEmpty() ? List.of() : run.runWithSeveralCpus("several-cpus", chosen));
+    private static Stream<DynamicTest> inLabs(Predicate<LinuxCase> wanted) throws Exception {
+        List<Verdict> verdicts = new ArrayList<>();
+        // The longest first.
+        for (Future<List<Verdict>> lab : List.of(
+                lab("node-parts", chosen(LinuxCases.withNodeParts(), wanted)),
+                lab("discs", chosen(LinuxCases.withDiscs(), wanted)),
+                lab("simple", chosen(LinuxCases.simple(), wanted)))) {
+            verdicts.addAll(lab.get());
+        }
+        // When all others are over: such a lab takes both processors, and shares them badly.
+        List<LinuxCase> several = chosen(LinuxCases.withSeveralCpus(), wanted);
+        if (!several.isEmpty()) {
+            verdicts.addAll(run.runWithSeveralCpus("several-cpus", several));
+        }
+        return tests(verdicts);
     }
 
     private static Stream<DynamicTest> tests(List<Verdict> verdicts) {

@@ -161,6 +161,7 @@ class DiskFullTest {
     }
 
     @Test
+    @Tag("soak")
     void aVmThatWaitsCanBeRemovedAndMovedToWhereThereIsSpace() throws Exception {
         Path image = folder.resolve("empty.raw");
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {

@@ -40,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("linux-portable")
 @Timeout(300)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("soak")
 class DistantImageTest {
     private static final int LIMIT_MS = 120_000;
     private static final long IMAGE_BYTES = 1L << 30;

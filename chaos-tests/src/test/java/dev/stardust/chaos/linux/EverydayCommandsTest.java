@@ -23,6 +23,7 @@ class EverydayCommandsTest {
     @Test
     @Timeout(600)
     @ExtendWith(PortableNodes.Pair.class)
+    @Tag("soak")
     void everyLineAnswersAsItIsWritten(PortableNodes pair, @TempDir Path folder) throws Exception {
         Shell shell = Shell.of(folder, Cli.command(List.of()), pair.cli().environment());
         List<String> wrong = new ArrayList<>();

@@ -167,6 +167,7 @@ class GuestBootTest {
     }
 
     @Test
+    @Tag("soak")
     void anAddressComesByDhcpAndThePowerButtonEndsTheMachine() throws Exception {
         try (QemuGuest guest = boot("dhcp", own, "stardust.root=LABEL=stardust-root stardust.ip=dhcp")) {
             try (GuestAgent agent = guest.connect()) {
@@ -182,6 +183,7 @@ class GuestBootTest {
     }
 
     @Test
+    @Tag("soak")
     void anInitOfTheImageRunsWithTheAgentBesideIt() throws Exception {
         try (QemuGuest guest = boot("beside", own, "stardust.root=/dev/vda stardust.init=/sbin/init")) {
             try (GuestAgent agent = guest.connect()) {
@@ -221,6 +223,7 @@ class GuestBootTest {
     }
 
     @Test
+    @Tag("soak")
     void aMachineThatNobodyLooksAtEndsAWhileAfterItsWorkload() throws Exception {
         double seconds = abandoned.get(MOST_ABANDONED_S + QemuGuest.LIMIT_S, TimeUnit.SECONDS);
         assertTrue(seconds > LEAST_ABANDONED_S, seconds + " s");

@@ -100,6 +100,7 @@ class PortableBaseTest {
 
     /** Its disk lies on the chunks of the base from then on, and on its host alone has layers. */
     @Test
+    @Tag("soak")
     void aVmThatWasKeptHasItsFilesAfterARestartAndElsewhere() throws Exception {
         pair.run(
                         "-d",

@@ -97,6 +97,7 @@ class PortableBundleTest {
     }
 
     @Test
+    @Tag("soak")
     void disksAloneBootAndSecretsStayBehind() throws Exception {
         String file = folder.resolve("safe.smolmachine").toString();
         Path secret = Files.writeString(folder.resolve("secret"), "told to nobody\n");

@@ -42,6 +42,7 @@ class PortableFaultTest {
     }
 
     @Test
+    @Tag("soak")
     void aQemuThatIsKilledIsToldWithItsReasonAndItsVmStartsAgain() throws Exception {
         start("victim", pair.first());
         start("bystander", pair.first());
@@ -77,6 +78,7 @@ class PortableFaultTest {
     }
 
     @Test
+    @Tag("soak")
     void aNodeThatWasKilledFindsItsGuestsRunningWhenItIsBack() throws Exception {
         Member host = pair.second();
         start("survivor", host);

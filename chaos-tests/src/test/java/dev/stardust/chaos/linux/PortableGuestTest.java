@@ -168,6 +168,7 @@ class PortableGuestTest {
 
     /** The guest speaks to its host at the agent's port, without end and without sense. */
     @Test
+    @Tag("soak")
     void aGuestThatFloodsItsAgentsPortHurtsNoOther() throws Exception {
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
         Path initrd = folder.resolve("hostile.cpio");

@@ -86,6 +86,7 @@ class PortableSnapshotTest {
     }
 
     @Test
+    @Tag("soak")
     void savedMemoryIsOfNoUseOnceTheDiskHasMovedOn() throws Exception {
         runCounting("moved");
         pair.cli().run("snapshot", "create", "moved").ok();
@@ -150,6 +151,7 @@ class PortableSnapshotTest {
     }
 
     @Test
+    @Tag("soak")
     void aVolumeIsOfTheSameMomentAndEachCopyHasItsOwn() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "store", "-v", "facts:/data", "busybox", "sh", "-c", COUNT)
                 .ok();

@@ -53,6 +53,7 @@ class PortableVolumeTest {
     }
 
     @Test
+    @Tag("soak")
     void whatOneVmWroteTheNextOneReadsAndReadOnlyIsRefusedToWrite() throws Exception {
         Cli.Answer first = once("kept:/srv/kept:size=64MiB", "ls -a /srv/kept | wc -l; echo text >/srv/kept/file");
         assertEquals("2\n", first.ok().out(), "a new volume is empty");
@@ -70,6 +71,7 @@ class PortableVolumeTest {
     }
 
     @Test
+    @Tag("soak")
     void aVolumeHasOneWriterAndStaysWhereItIs() throws Exception {
         pair.cli()
                 .run(
@@ -103,6 +105,7 @@ class PortableVolumeTest {
     }
 
     @Test
+    @Tag("soak")
     void whatWasSyncedIsThereAfterItsVmWasKilled() throws Exception {
         hold("victim", "deep:/data:size=64MiB", pair.first());
         pair.shell("victim", "echo synced >/data/file; sync /data/file");

@@ -42,7 +42,7 @@ class TestRunTest {
 
     private int judge(boolean whole, String... said) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        int code = TestRun.judge(project, "lab", whole, new PrintStream(out, true, StandardCharsets.UTF_8));
+        int code = TestRun.judge(project, List.of("vmm"), whole, new PrintStream(out, true, StandardCharsets.UTF_8));
         for (String words : said) {
             assertTrue(out.toString(StandardCharsets.UTF_8).contains(words), out::toString);
         }
@@ -83,5 +83,14 @@ class TestRunTest {
         report("TEST-cut.xml", "<testcase name=");
         IOException damaged = assertThrows(IOException.class, () -> judge(false));
         assertTrue(damaged.getMessage().contains("TEST-cut.xml is damaged"), damaged.getMessage());
+    }
+
+    @Test
+    void aClassMayBeLeftToTheSoakOnlyAsAWhole() throws IOException {
+        Path source = Files.createDirectories(project.resolve("m/src/test/java/dev/stardust/a")).resolve("VmmTest.java");
+        Files.writeString(source, "class VmmTest {\n    @Tag(\"soak\")\n    void one() {}\n}\n");
+        assertEquals(1, judge(true, "ran nowhere"));
+        Files.writeString(source, "@Tag(\"soak\")\nclass VmmTest {}\n");
+        assertEquals(0, judge(true));
     }
 }

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** In a lab machine that is switched off: what its kernel had not written to the disk is lost. It takes every core. */
 @Tag("alone")
+@Tag("soak")
 class StorePowerCutTest {
     private static final int ROUNDS = 2;
     private static final int MOST_ROUNDS_UNSYNCED = 4;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.format;
 
+import java.util.HashMap;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.FileNode.Kind;
@@ -101,7 +102,7 @@ public final class ExtFiles {
     public static SortedMap<String, Stamp> stamps(Path image, long startByte, Path folder) throws IOException {
         ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
         files.readNames();
-        Map<FileNode, Stamp> stamps = new IdentityHashMap<>();
+        Map<FileNode, Stamp> stamps = new HashMap<>();
         files.askOfEach((inode, line) -> {
             FileNode node = files.nodes.get(inode);
             Matcher changed = CHANGED.matcher(line);

@@ -30,6 +30,9 @@ public record RaftSettings(
         long deadlineMs,
         long electionTimeoutMs,
         long snapshotThreshold) {
+    /** Longer where nodes themselves run in an emulated machine. */
+    private static final long ELECTION_MS = Long.getLong("stardust.election.ms", 1_000);
+
     /** A peer and the {@code host:port} of its Raft server. */
     public record Peer(String id, String address) {
         public Peer {
@@ -65,7 +68,7 @@ public record RaftSettings(
 
     private static RaftSettings of(
             String peerId, String address, UUID groupId, Path storageDir, List<Peer> initialPeers) {
-        return new RaftSettings(peerId, address, groupId, storageDir, initialPeers, false, 3, 20_000, 1_000, 20_000);
+        return new RaftSettings(peerId, address, groupId, storageDir, initialPeers, false, 3, 20_000, ELECTION_MS, 20_000);
     }
 
     /** The same for a peer that has taken part before. */

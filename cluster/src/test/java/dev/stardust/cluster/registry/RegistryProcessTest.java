@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import org.junit.jupiter.api.Tag;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -90,6 +91,7 @@ class RegistryProcessTest {
     }
 
     @Test
+    @Tag("soak")
     void killedPeersLoseNothingAcknowledgedAndRetriesApplyOnce() throws Exception {
         String leader = leader(List.copyOf(peers.keySet()));
         long term = Long.parseLong(get(peers.get(leader).ask("term", "")));

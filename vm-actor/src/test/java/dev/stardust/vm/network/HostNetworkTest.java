@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -410,6 +411,7 @@ class HostNetworkTest {
     }
 
     @Test
+    @Tag("soak")
     void nodeKilledAnywhereLeavesNothingThatTheNextDoesNotFind() {
         String before = host.everything();
         NetworkSettings settings = settings("a", true);
