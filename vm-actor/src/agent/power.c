@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/reboot.h>
 #include <unistd.h>
@@ -74,7 +75,13 @@ void power_off(bool again) {
     if (getpid() == 1) {
         wanted = wanted != GOES_ON ? wanted : again ? AGAIN : OFF;
     } else if (fork() == 0) {
+        sync(); /* An init may take longer than its host waits. */
+        if (access("/run/systemd/system", F_OK) == 0) {
+            /* A signal works also before its bus does. */
+            _exit(kill(1, again ? SIGRTMIN + 5 : SIGRTMIN + 4) != 0);
+        }
         const char *program = again ? "reboot" : "poweroff";
+        setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1);
         execlp(program, program, (char *)NULL);
         /* systemd, and then busybox, as the first process. */
         kill(1, again ? SIGRTMIN + 5 : SIGRTMIN + 4);

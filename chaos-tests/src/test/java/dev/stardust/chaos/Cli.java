@@ -98,6 +98,11 @@ public final class Cli {
         return finish(command(javaFlags, args), environment, TIMEOUT_S);
     }
 
+    /** Runs a command that may have to download and install packages. */
+    public Answer runLong(String... args) throws IOException, InterruptedException {
+        return finish(command(List.of(), args), environment, 5 * TIMEOUT_S);
+    }
+
     /** Runs the command to its end; a file is what it reads. */
     public Answer fed(Path input, String... args) throws IOException, InterruptedException {
         return finish(command(List.of(), args), environment, input, TIMEOUT_S);

@@ -59,8 +59,8 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         cli = Cli.of(nodes, first);
         try {
             nodes.form(LIMIT_MS);
-            cli.run("image", "build", "busybox").ok();
-            cli.run("image", "build", "debian").ok();
+            cli.runLong("image", "build", "busybox").ok();
+            cli.runLong("image", "build", "debian").ok();
         } catch (Exception | AssertionError e) {
             nodes.close();
             throw e;

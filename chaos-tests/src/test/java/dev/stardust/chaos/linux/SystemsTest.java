@@ -50,7 +50,7 @@ class SystemsTest {
             Files.move(unfinished, file);
         }
         pair.cli()
-                .run("image", "import", boot, "--name", "of-" + name, file.toString())
+                .runLong("image", "import", boot, "--name", "of-" + name, file.toString())
                 .ok();
     }
 
@@ -78,14 +78,16 @@ class SystemsTest {
             bring("seed", "--no-boot");
             words.addAll(List.of("--disk", "of-seed,readonly"));
         }
+        // QEMU translates a program anew for each address that it is loaded at.
+        words.addAll(List.of("--cmdline", "norandmaps"));
         words.add("of-" + name);
         pair.run(words.toArray(String[]::new)).ok();
         pair.shell("system", "echo early >/root/said");
-        pair.shell("system", "until " + isUp + "; do sleep 2; done");
+        pair.cli().runLong("exec", "system", "sh", "-c", "until " + isUp + "; do sleep 5; done").ok();
         assertEquals("system\n", pair.shell("system", "uname -n"));
         pair.shell("system", "grep 10.0.2.15 /proc/net/fib_trie && grep 10.0.2.3 /etc/resolv.conf");
         pair.shell("system", "echo late >>/root/said");
-        pair.cli().run("restart", "system").ok();
+        pair.cli().runLong("restart", "--time", "1000", "system").ok(); // Fails unless it shuts down by itself.
         assertEquals("early\nlate\n", pair.shell("system", "cat /root/said"));
     }
 }
