@@ -149,6 +149,9 @@ class PortableVolumeTest {
         cli.run("volume", "rm", "books@1", "books@2").ok();
         assertEquals("last\n", exportedFact("far", folder));
         assertEquals("imported\n", exportedFact("books", folder));
+        Path cut = folder.resolve("books");
+        External.run(60, List.of("truncate", "-s", "3M", cut.toString()));
+        cli.fed(cut, "volume", "import", "cut", "-").refused(6, "ends before its file system");
         cli.run("volume", "rm", "books", "far").ok();
     }
 

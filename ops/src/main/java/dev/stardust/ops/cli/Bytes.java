@@ -1,14 +1,15 @@
 package dev.stardust.ops.cli;
 
+import java.math.BigDecimal;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Bytes as people write them: {@code 4096}, {@code 64KiB}, {@code 10GiB}. */
+/** Bytes as people write them: {@code 4096}, {@code 64KiB}, {@code 10g}, {@code 1.5 GB}. Units are binary. */
 final class Bytes implements ITypeConverter<Long> {
-    private static final Pattern TEXT = Pattern.compile("([0-9]{1,15})(B|[KMGT]iB)?", Pattern.CASE_INSENSITIVE);
+    private static final Pattern TEXT = Pattern.compile("([0-9]{1,15}(?:\\.[0-9]{1,9}(?= ?[KMGT]))?) ?(B|[KMGT]i?B?)?", Pattern.CASE_INSENSITIVE);
     private static final String UNITS = "bkmgt";
 
     @Override
@@ -20,7 +21,7 @@ final class Bytes implements ITypeConverter<Long> {
         }
         String unit = m.group(2) == null ? "b" : m.group(2).toLowerCase(Locale.ROOT);
         try {
-            return Math.multiplyExact(Long.parseLong(m.group(1)), 1L << (10 * UNITS.indexOf(unit.charAt(0))));
+            return new BigDecimal(m.group(1)).multiply(BigDecimal.valueOf(1L << (10 * UNITS.indexOf(unit.charAt(0))))).toBigInteger().longValueExact();
         } catch (ArithmeticException e) {
             throw new TypeConversionException("'" + text + "' is too large");
         }

@@ -142,10 +142,13 @@ final class VolumeDataCommands {
 
         @Override
         void ask(ApiClient client) throws IOException {
-            if (file == null || file.toString().equals("-") || socket != null || readOnly || once) {
+            if (file == null || socket != null || readOnly || once) {
                 throw new CliException(
                         CliException.USAGE,
                         "name a file to be made; only volumes of a store (--store) are served by --nbd");
+            }
+            if (file.toString().matches("-|.*\\.(tar|tgz|gz|zip|qcow2)") || Files.isDirectory(file)) {
+                throw new CliException(CliException.USAGE, "a volume is written as a raw disk into a new file, like " + name + ".ext4; 'stardust cp' gives files and tars of a VM that has it");
             }
             String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name)
                     .manifest();

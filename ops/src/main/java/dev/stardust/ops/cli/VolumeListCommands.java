@@ -20,12 +20,12 @@ final class VolumeListCommands {
 
     private VolumeListCommands() {}
 
-    /** A size as the cluster takes it. */
+    /** A size as the cluster takes it, rounded up. */
     static String inMib(long sizeBytes) {
-        if (sizeBytes % BYTES_PER_MIB != 0) {
-            throw new CliException(CliException.USAGE, "the size is a whole number of MiB without --store");
+        if (sizeBytes < BYTES_PER_MIB) {
+            throw new CliException(CliException.USAGE, "a volume of the cluster has 16MiB at least: write its size like 512M or 10G");
         }
-        return sizeBytes / BYTES_PER_MIB + "MiB";
+        return ((sizeBytes - 1) / BYTES_PER_MIB + 1) + "MiB";
     }
 
     /** With a store if one is named, else by the node. */

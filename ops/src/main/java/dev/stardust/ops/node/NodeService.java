@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import java.util.concurrent.TimeUnit;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -29,11 +30,14 @@ final class NodeService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
     private static final long ADDED_TIMEOUT_MS = 30_000;
 
+    private static final long STARTS_WITHIN_S = 15;
+
     private final Settings settings;
     private final WorkerLauncher launcher;
     private volatile Identity identity;
     private final Routes routes = new Routes();
     private final ClusterRoutes clusterRoutes = new ClusterRoutes(this::member);
+    private final CompletableFuture<Member> joined = new CompletableFuture<>();
     private volatile Member member;
     private volatile boolean starting;
     private boolean closed;
@@ -92,6 +96,7 @@ final class NodeService implements AutoCloseable {
         starting = true;
         try {
             member = Member.start(settings, identity, registry, launcher);
+            joined.complete(member);
             LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());
         } finally {
             starting = false;
@@ -211,7 +216,11 @@ final class NodeService implements AutoCloseable {
         return done;
     }
 
+    /** Waits a little for a node that is starting: it listens before it has its place. */
     Member member() {
+        if (member == null && !identity.cluster().isEmpty()) {
+            joined.copy().completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS).join();
+        }
         Member now = member;
         if (now == null) {
             throw new ClusterException(

@@ -96,7 +96,7 @@ final class VolumeContentRoutes {
         }
         VolumeEntry volume = VolumeRoutes.find(picture, name);
         return ask(picture, Verb.KEEP, name, volume, volume.origin())
-                .thenCompose(done -> done.inTheWay() == null
+                .thenCompose(done -> !canBeKept(picture, done.inTheWay())
                         ? CompletableFuture.completedStage(kept(done))
                         : node.get()
                                 .snapshots()
@@ -119,6 +119,11 @@ final class VolumeContentRoutes {
                         volume.host(),
                         "working on volume " + name,
                         told -> new VolumeOrder(verb, name, volume.sizeMib(), content, told));
+    }
+
+    /** Whether there is such a VM, and its disks can be frozen while it runs. */
+    private static boolean canBeKept(Picture picture, String vm) {
+        return vm != null && picture.find(Kind.VMS, vm).filter(entry -> entry.spec().extras().folders().isEmpty()).isPresent();
     }
 
     private static String kept(VolumeOrder.Done done) {
@@ -254,6 +259,9 @@ final class VolumeContentRoutes {
             if (!DiskContents.isExt(disk.path())) {
                 throw new IOException(file.getFileName()
                         + " is no ext4 that fills its disk, as volumes are: give such a disk, a folder or a tar");
+            }
+            if (DiskContents.isCutShort(disk.path())) {
+                throw new IOException(file.getFileName() + " ends before its file system does: copy or export it again");
             }
             long neededMib =
                     Math.max(VolumeMount.LEAST_SIZE_MIB, (disk.expectedBytes() + BYTES_PER_MIB - 1) / BYTES_PER_MIB);

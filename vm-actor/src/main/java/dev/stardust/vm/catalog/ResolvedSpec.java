@@ -349,7 +349,7 @@ public record ResolvedSpec(
                     "VM " + spec.name()
                             + " has a command, environment, secrets, volumes or a health check, which only a"
                             + " VM takes that starts from an image with an agent in it: "
-                            + (spec.disks().isEmpty() ? "name an image" : "'stardust image ls' shows which do"));
+                            + (spec.disks().isEmpty() ? "name an image" : "'stardust image ls' shows which do; import a root without a kernel with --boot"));
         }
         return start;
     }
@@ -607,7 +607,7 @@ public record ResolvedSpec(
                     ErrorCode.REFUSED,
                     "VM " + name + " has a folder of its host ("
                             + extras.folders().get(0).folder()
-                            + "), which no other host has: it can be neither moved nor kept as a base");
+                            + "), which no other host has: it can be neither moved nor kept as a base or snapshot");
         }
     }
 

@@ -1,5 +1,8 @@
 package dev.stardust.vm.image;
 
+import java.nio.channels.FileChannel;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles;
 import java.io.IOException;
@@ -12,12 +15,26 @@ import java.util.function.Consumer;
 
 /** What is on a raw disk, as far as it is ext2, 3 or 4. */
 public final class DiskContents {
+    private static final int SUPERBLOCK_BYTES = 1024;
+    private static final int BLOCKS_AT = 0x4;
+    private static final int BLOCK_SIZE_AT = 0x18;
+
     private DiskContents() {}
 
     /** Whether it is one such file system, without a partition table. */
     public static boolean isExt(Path file) throws IOException {
         try (RawDisk disk = RawDisk.open(file)) {
             return FileSystem.of(disk, Partition.whole(disk)).isExt();
+        }
+    }
+
+    /** Whether such a file system says that it is larger than its file. */
+    public static boolean isCutShort(Path file) throws IOException {
+        ByteBuffer block = ByteBuffer.allocate(SUPERBLOCK_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        try (FileChannel in = FileChannel.open(file)) {
+            in.read(block, SUPERBLOCK_BYTES);
+            double blockBytes = Math.scalb(1024.0, block.getInt(BLOCK_SIZE_AT));
+            return Integer.toUnsignedLong(block.getInt(BLOCKS_AT)) * blockBytes > (double) in.size();
         }
     }
 

@@ -46,6 +46,9 @@ public record VolumeMount(String name, String path, boolean readOnly, int sizeMi
 
     /** Why a volume cannot have that name, for the user; empty if it can. */
     public static String wrongName(String text) {
+        if (text.indexOf('/') > 0 && !text.startsWith(".")) {
+            return "a volume's name has no slash; a folder of the host begins with / or ./";
+        }
         if (text.startsWith("/") || text.startsWith(".")) {
             return "that is no volume's name; a folder of the host is 'folder', in place of 'name'";
         }
