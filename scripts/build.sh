@@ -62,9 +62,11 @@ dump_class_archives() {
   mkdir -p "$archives"
   local class_path
   class_path=$(cat "$root/ops/target/classpath")
-  # The CLI's archive is a static one: picocli's classes are of a version that JDK 17 leaves out of dynamic ones.
+  # The CLI's archive is a static one: picocli's classes are of a version that JDK 17 leaves out of dynamic ones, and out of
+  # static ones too if a lambda in the list has them linked.
   { "$(java_bin)" "${cli_flags[@]}" "${native_flags[@]}" -XX:DumpLoadedClassList="$archives/cli.classes" -cp "$class_path" \
     dev.stardust.ops.demo.Rehearsal "$archives" &&
+    sed -i '/^@lambda-proxy.*picocli/d' "$archives/cli.classes" &&
     "$(java_bin)" -Xshare:dump -XX:SharedClassListFile="$archives/cli.classes" \
       -XX:SharedArchiveFile="$archives/cli.jsa" -cp "$class_path"; } >"$log" 2>&1 ||
     echo "stardust: no class archives, programs start slower; see $log" >&2

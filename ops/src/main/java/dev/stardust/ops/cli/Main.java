@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.offline.LocalStore;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -37,15 +38,13 @@ public final class Main {
         System.setProperty("picocli.disable.closures", "true");
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
         String[] args = ShortForms.spelledOut(typed);
-        if (worksOnStore(args)) {
-            // Beside picocli, which takes as long to begin.
-            Thread warmUp = new Thread(LocalStore::warmUp, "warm-up");
-            warmUp.setDaemon(true);
-            warmUp.setUncaughtExceptionHandler((thread, failure) -> {
-                // The command will meet the same, and tell it.
-            });
-            warmUp.start();
-        }
+        // Beside picocli, which takes as long to begin.
+        Thread warmUp = new Thread(worksOnStore(args) ? LocalStore::warmUp : ObjectMapper::new, "warm-up");
+        warmUp.setDaemon(true);
+        warmUp.setUncaughtExceptionHandler((thread, failure) -> {
+            // The command will meet the same, and tell it.
+        });
+        warmUp.start();
         System.exit(run(args));
     }
 
