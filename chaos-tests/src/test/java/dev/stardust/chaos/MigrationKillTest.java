@@ -1,6 +1,5 @@
 package dev.stardust.chaos;
 
-import org.junit.jupiter.params.provider.CsvSource;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.fault.Extent;
@@ -11,18 +10,15 @@ import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.fault.Victim;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.Arguments;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Who is killed in the middle of a migration leaves one owner, one guest and right data; {@code soak kills} has every victim, ten times. */
 @Tag("alone")
@@ -55,8 +51,7 @@ class MigrationKillTest {
 
     @ParameterizedTest(name = "{0} {1}")
     @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
-    void oneOwnerOneGuestAndRightDataAfterwards(Victim victim, Extent extent)
-            throws IOException, InterruptedException {
+    void oneOwnerOneGuestAndRightDataAfterwards(Victim victim, Extent extent) throws IOException, InterruptedException {
         String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0);
         KillPlan plan = KillPlan.random(vm.toLowerCase(java.util.Locale.ROOT), victim, extent, calmMs, RANDOM);
         KillResult result = kills.run(plan);

@@ -40,8 +40,9 @@ final class PodmanCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (!External.present("podman")) {
-            throw new ToolException(ToolException.REFUSED, "podman is missing: apt-get install podman runc");
+        if (!External.present("podman") || !External.present("slirp4netns")) {
+            throw new ToolException(
+                    ToolException.REFUSED, "podman or its network is missing: apt-get install podman runc slirp4netns");
         }
         Report report = new Report(
                 "bench-podman", "Everyday commands: Stardust beside podman", "./stardust bench podman", System.out);

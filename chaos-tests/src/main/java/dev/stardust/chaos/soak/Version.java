@@ -1,7 +1,6 @@
 package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.External;
-import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
@@ -55,7 +54,7 @@ public record Version(Path home, String classPath) {
             } else if (word.startsWith(HOME)) {
                 command.add(HOME + home);
             } else if (word.startsWith(ARCHIVE)) {
-                command.add(archive("node"));
+                command.add(ARCHIVE + home.resolve("ops/target/archives/node.jsa"));
             } else {
                 command.add(word);
             }
@@ -67,15 +66,8 @@ public record Version(Path home, String classPath) {
     public String run(Member asked, Path tokenFile, String... words) {
         List<String> command = new ArrayList<>(List.of("env", "STARDUST_TOKEN_FILE=" + tokenFile));
         command.add("STARDUST_NODE=" + asked.address() + ":" + asked.portBase());
-        command.addAll(List.of("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", HOME + home));
-        command.addAll(List.of(archive("cli"), "-Xshare:auto", "-Xlog:cds=off"));
-        command.addAll(JvmOptions.ofNative());
-        command.addAll(List.of("-cp", classPath, "dev.stardust.ops.cli.Main"));
+        command.add(home.resolve("stardust").toString());
         command.addAll(List.of(words));
         return External.run(COMMAND_S, command);
-    }
-
-    private String archive(String jvm) {
-        return ARCHIVE + home.resolve("ops/target/archives/" + jvm + ".jsa");
     }
 }

@@ -1,27 +1,24 @@
 package dev.stardust.chaos.lab;
 
-import java.util.Set;
-import java.util.function.Predicate;
-import java.util.ArrayList;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.lab.cases.LinuxCases;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
-import org.junit.jupiter.api.TestMethodOrder;
 
 /** Unmodified Linux under our VMM: a test for each case, which run together in a few labs or on this host. */
 @Tag("linux")

@@ -67,9 +67,9 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         }
     }
 
-    /** Also where QEMU could use KVM. */
+    /** Also where QEMU could use KVM; and with both compilers, as users have it: the first alone takes long to hash images. */
     static List<String> emulating(List<String> command) {
-        return Stream.concat(Stream.of("env", "STARDUST_ACCEL=tcg"), command.stream())
+        return Stream.concat(Stream.of("env", "STARDUST_ACCEL=tcg", "STARDUST_JAVA_OPTIONS="), command.stream())
                 .toList();
     }
 

@@ -8,13 +8,13 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.build.BuildCache;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -26,6 +26,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 class SystemsTest {
     private static final Path MAKER = Path.of("src/test/systems/make.sh");
     private static final int MAKE_S = 1200;
+
+    /** With norandmaps, since QEMU translates a program anew for each address that it is loaded at. */
+    private static final String SYSTEM =
+            "name: system\nvms: [{name: system, image: of-%s, memory: 512MiB, hypervisor: qemu,"
+                    + " args: norandmaps, networks: [{type: nat}], disks: [%s]}]";
 
     private static PortableNodes pair;
 
@@ -71,19 +76,21 @@ class SystemsTest {
         "fedora-like, systemctl is-active multi-user.target && test -d /boot/loader",
         "arch-like, systemctl is-active multi-user.target"
     })
-    void aSystemComesUpByItsOwnInitAndKeepsWhatItWrote(String name, String isUp) throws Exception {
+    void aSystemComesUpByItsOwnInitAndKeepsWhatItWrote(String name, String isUp, @TempDir Path folder)
+            throws Exception {
         bring(name, "--boot");
-        List<String> words = new ArrayList<>(List.of("-d", "--name", "system", "--memory", "512MiB"));
-        if (name.equals("cloud")) {
+        boolean seeded = name.equals("cloud");
+        if (seeded) {
             bring("seed", "--no-boot");
-            words.addAll(List.of("--disk", "of-seed,readonly"));
         }
-        // QEMU translates a program anew for each address that it is loaded at.
-        words.addAll(List.of("--cmdline", "norandmaps"));
-        words.add("of-" + name);
-        pair.run(words.toArray(String[]::new)).ok();
+        String vm = SYSTEM.formatted(name, seeded ? "{image: of-seed, readonly: true}" : "");
+        pair.cli()
+                .run("deploy", Files.writeString(folder.resolve("vm.yaml"), vm).toString())
+                .ok();
         pair.shell("system", "echo early >/root/said");
-        pair.cli().runLong("exec", "system", "sh", "-c", "until " + isUp + "; do sleep 5; done").ok();
+        pair.cli()
+                .runLong("exec", "system", "sh", "-c", "until " + isUp + "; do sleep 5; done")
+                .ok();
         assertEquals("system\n", pair.shell("system", "uname -n"));
         pair.shell("system", "grep 10.0.2.15 /proc/net/fib_trie && grep 10.0.2.3 /etc/resolv.conf");
         pair.shell("system", "echo late >>/root/said");

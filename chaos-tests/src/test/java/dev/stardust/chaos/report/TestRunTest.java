@@ -87,7 +87,8 @@ class TestRunTest {
 
     @Test
     void aClassMayBeLeftToTheSoakOnlyAsAWhole() throws IOException {
-        Path source = Files.createDirectories(project.resolve("m/src/test/java/dev/stardust/a")).resolve("VmmTest.java");
+        Path source = Files.createDirectories(project.resolve("m/src/test/java/dev/stardust/a"))
+                .resolve("VmmTest.java");
         Files.writeString(source, "class VmmTest {\n    @Tag(\"soak\")\n    void one() {}\n}\n");
         assertEquals(1, judge(true, "ran nowhere"));
         Files.writeString(source, "@Tag(\"soak\")\nclass VmmTest {}\n");

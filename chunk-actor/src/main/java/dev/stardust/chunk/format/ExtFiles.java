@@ -1,6 +1,5 @@
 package dev.stardust.chunk.format;
 
-import java.util.HashMap;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.FileNode.Kind;
@@ -15,7 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

@@ -68,7 +68,8 @@ public record RaftSettings(
 
     private static RaftSettings of(
             String peerId, String address, UUID groupId, Path storageDir, List<Peer> initialPeers) {
-        return new RaftSettings(peerId, address, groupId, storageDir, initialPeers, false, 3, 20_000, ELECTION_MS, 20_000);
+        return new RaftSettings(
+                peerId, address, groupId, storageDir, initialPeers, false, 3, 20_000, ELECTION_MS, 20_000);
     }
 
     /** The same for a peer that has taken part before. */

@@ -9,7 +9,8 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Bytes as people write them: {@code 4096}, {@code 64KiB}, {@code 10g}, {@code 1.5 GB}. Units are binary. */
 final class Bytes implements ITypeConverter<Long> {
-    private static final Pattern TEXT = Pattern.compile("([0-9]{1,15}(?:\\.[0-9]{1,9}(?= ?[KMGT]))?) ?(B|[KMGT]i?B?)?", Pattern.CASE_INSENSITIVE);
+    private static final Pattern TEXT =
+            Pattern.compile("([0-9]{1,15}(?:\\.[0-9]{1,9}(?= ?[KMGT]))?) ?(B|[KMGT]i?B?)?", Pattern.CASE_INSENSITIVE);
     private static final String UNITS = "bkmgt";
 
     @Override
@@ -21,7 +22,10 @@ final class Bytes implements ITypeConverter<Long> {
         }
         String unit = m.group(2) == null ? "b" : m.group(2).toLowerCase(Locale.ROOT);
         try {
-            return new BigDecimal(m.group(1)).multiply(BigDecimal.valueOf(1L << (10 * UNITS.indexOf(unit.charAt(0))))).toBigInteger().longValueExact();
+            return new BigDecimal(m.group(1))
+                    .multiply(BigDecimal.valueOf(1L << (10 * UNITS.indexOf(unit.charAt(0)))))
+                    .toBigInteger()
+                    .longValueExact();
         } catch (ArithmeticException e) {
             throw new TypeConversionException("'" + text + "' is too large");
         }

@@ -148,7 +148,10 @@ final class VolumeDataCommands {
                         "name a file to be made; only volumes of a store (--store) are served by --nbd");
             }
             if (file.toString().matches("-|.*\\.(tar|tgz|gz|zip|qcow2)") || Files.isDirectory(file)) {
-                throw new CliException(CliException.USAGE, "a volume is written as a raw disk into a new file, like " + name + ".ext4; 'stardust cp' gives files and tars of a VM that has it");
+                throw new CliException(
+                        CliException.USAGE,
+                        "a volume is written as a raw disk into a new file, like " + name
+                                + ".ext4; 'stardust cp' gives files and tars of a VM that has it");
             }
             String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name)
                     .manifest();

@@ -23,7 +23,8 @@ final class VolumeListCommands {
     /** A size as the cluster takes it, rounded up. */
     static String inMib(long sizeBytes) {
         if (sizeBytes < BYTES_PER_MIB) {
-            throw new CliException(CliException.USAGE, "a volume of the cluster has 16MiB at least: write its size like 512M or 10G");
+            throw new CliException(
+                    CliException.USAGE, "a volume of the cluster has 16MiB at least: write its size like 512M or 10G");
         }
         return ((sizeBytes - 1) / BYTES_PER_MIB + 1) + "MiB";
     }

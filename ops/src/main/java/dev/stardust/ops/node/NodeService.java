@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import java.util.concurrent.TimeUnit;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -20,6 +19,7 @@ import java.util.Locale;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -219,7 +219,9 @@ final class NodeService implements AutoCloseable {
     /** Waits a little for a node that is starting: it listens before it has its place. */
     Member member() {
         if (member == null && !identity.cluster().isEmpty()) {
-            joined.copy().completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS).join();
+            joined.copy()
+                    .completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS)
+                    .join();
         }
         Member now = member;
         if (now == null) {

@@ -123,7 +123,10 @@ final class VolumeContentRoutes {
 
     /** Whether there is such a VM, and its disks can be frozen while it runs. */
     private static boolean canBeKept(Picture picture, String vm) {
-        return vm != null && picture.find(Kind.VMS, vm).filter(entry -> entry.spec().extras().folders().isEmpty()).isPresent();
+        return vm != null
+                && picture.find(Kind.VMS, vm)
+                        .filter(entry -> entry.spec().extras().folders().isEmpty())
+                        .isPresent();
     }
 
     private static String kept(VolumeOrder.Done done) {
@@ -261,7 +264,8 @@ final class VolumeContentRoutes {
                         + " is no ext4 that fills its disk, as volumes are: give such a disk, a folder or a tar");
             }
             if (DiskContents.isCutShort(disk.path())) {
-                throw new IOException(file.getFileName() + " ends before its file system does: copy or export it again");
+                throw new IOException(
+                        file.getFileName() + " ends before its file system does: copy or export it again");
             }
             long neededMib =
                     Math.max(VolumeMount.LEAST_SIZE_MIB, (disk.expectedBytes() + BYTES_PER_MIB - 1) / BYTES_PER_MIB);

@@ -50,7 +50,8 @@ final class VolumePlan {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "VM " + vm.spec().name() + " wants volume " + volume.name() + " with " + wanted
-                                + " MiB, but that has " + has + ": leave its size out" + (wanted > has ? ", or enlarge it by 'stardust volume resize'" : ""));
+                                + " MiB, but that has " + has + ": leave its size out"
+                                + (wanted > has ? ", or enlarge it by 'stardust volume resize'" : ""));
             }
         }
     }

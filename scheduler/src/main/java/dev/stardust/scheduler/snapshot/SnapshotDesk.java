@@ -56,7 +56,9 @@ public final class SnapshotDesk {
     /** The snapshot of that name; fails with NOT_FOUND. */
     public static SnapshotEntry find(Picture picture, String name) {
         if (picture.all(Kind.VOLUME_SNAPSHOTS).containsKey(name)) {
-            throw new ClusterException(ErrorCode.USAGE, name + " is a snapshot of a volume, and this takes one of a VM: see 'stardust volume --help'");
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    name + " is a snapshot of a volume, and this takes one of a VM: see 'stardust volume --help'");
         }
         return picture.find(Kind.SNAPSHOTS, name).orElseThrow(() -> picture.missing(Kind.SNAPSHOTS, "snapshot", name));
     }

@@ -349,7 +349,9 @@ public record ResolvedSpec(
                     "VM " + spec.name()
                             + " has a command, environment, secrets, volumes or a health check, which only a"
                             + " VM takes that starts from an image with an agent in it: "
-                            + (spec.disks().isEmpty() ? "name an image" : "'stardust image ls' shows which do; import a root without a kernel with --boot"));
+                            + (spec.disks().isEmpty()
+                                    ? "name an image"
+                                    : "'stardust image ls' shows which do; import a root without a kernel with --boot"));
         }
         return start;
     }

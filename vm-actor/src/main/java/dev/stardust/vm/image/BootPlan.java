@@ -89,7 +89,8 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             }
             if (!chosen) {
                 if (found.root() != null) {
-                    notes.add("it has a system but no kernel, and is a disk and no more: import it with --boot to run it");
+                    notes.add(
+                            "it has a system but no kernel, and is a disk and no more: import it with --boot to run it");
                 }
                 return new BootPlan(null, null, null, notes);
             }

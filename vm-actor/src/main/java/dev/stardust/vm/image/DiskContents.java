@@ -1,11 +1,11 @@
 package dev.stardust.vm.image;
 
-import java.nio.channels.FileChannel;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
