@@ -17,6 +17,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -77,6 +78,18 @@ static bool boot_beside(char **arguments, char **variables) {
     return become("/init", arguments, variables);
 }
 
+/* Initrds have drivers for disks and little else; the system's udev would load ours only when it is half up. */
+static void load_drivers(void) {
+    pid_t pid = fork();
+    if (pid == 0) {
+        execl("/sbin/modprobe", "modprobe", "-a", "-q", "virtio_net", "virtio_console", "vmw_vsock_virtio_transport", (char *)NULL);
+        _exit(0);
+    }
+    if (pid > 0) {
+        waitpid(pid, NULL, 0);
+    }
+}
+
 void boot_follow(int proc) {
     struct stat first;
     struct stat now;
@@ -94,6 +107,7 @@ void boot_follow(int proc) {
     close(root);
     cmdline_read(proc);
     close(proc);
+    load_drivers();
 }
 
 /* What there is time for when the machine runs: modules that can wait, and the memory of the first root. */

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.ops.demo.LocalCluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Cli;
@@ -87,6 +88,7 @@ class SystemsTest {
         pair.cli()
                 .run("deploy", Files.writeString(folder.resolve("vm.yaml"), vm).toString())
                 .ok();
+        awaitAgent();
         pair.shell("system", "echo early >/root/said");
         pair.cli()
                 .runLong("exec", "system", "sh", "-c", "until " + isUp + "; do sleep 5; done")
@@ -95,6 +97,12 @@ class SystemsTest {
         pair.shell("system", "grep 10.0.2.15 /proc/net/fib_trie && grep 10.0.2.3 /etc/resolv.conf");
         pair.shell("system", "echo late >>/root/said");
         pair.cli().runLong("restart", "--time", "1000", "system").ok(); // Fails unless it shuts down by itself.
+        awaitAgent();
         assertEquals("early\nlate\n", pair.shell("system", "cat /root/said"));
+    }
+
+    /** An emulated dracut may take longer than exec waits. */
+    private static void awaitAgent() {
+        LocalCluster.await("its agent answers", 4 * PortableNodes.LIMIT_MS, () -> pair.vm("system").path("ready").asBoolean());
     }
 }
