@@ -1,5 +1,7 @@
 package dev.stardust.chunk.offline;
 
+import dev.stardust.chunk.file.SealedJson;
+import java.util.Map;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -220,9 +222,18 @@ class LocalStoreTest {
         ChunkId root = store.image("zeros").root();
         assertEquals(
                 "{\"name\":\"zeros\",\"manifest\":\"" + root + "\",\"sizeBytes\":4096,"
-                        + "\"sha256\":\"ad7facb2586fc6e966c004d7d1d16b024f5805ff7cb47c7a85dabd8b48892ca7\",\"kind\":\"disk\"}",
+                        + "\"sha256\":\"ad7facb2586fc6e966c004d7d1d16b024f5805ff7cb47c7a85dabd8b48892ca7\",\"kind\":\"disk\","
+ + "\"origin\":{\"source\":\"" + dir.resolve("zeros.raw") + "\",\"made\":\"" + store.image("zeros").origin().made() + "\",\"steps\":[]}}",
                 text.substring(text.indexOf('\n') + 1));
         assertTrue(text.startsWith("stardust-image 1 crc32c="), text);
+    }
+
+    @Test
+    void aRecordWithoutAnOriginOpens() throws IOException {
+        String root = "ab".repeat(32);
+        Map<String, Object> old = Map.of("name", "old", "manifest", root, "sizeBytes", 512, "sha256", "", "kind", "disk");
+        SealedJson.write(dir.resolve("store/images/old.json"), "stardust-image", 1, old);
+        assertEquals(new ImageRecord("old", root, 512, "", ImageRecord.DISK), store.image("old"));
     }
 
     @Test

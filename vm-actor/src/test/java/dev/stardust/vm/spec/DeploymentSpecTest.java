@@ -263,7 +263,7 @@ class DeploymentSpecTest {
                         "d.yaml:10:5: vms[1].zzz: unknown field; known are name, count, image, base, memory, cpus, cpu,"
                                 + " kernel, initrd, args, boot, isoEntry, diskSize, disks, networks, rng, vsock, balloon, cd, console, volumes, restart,"
                                 + " isolation, labels, spread, hypervisor, command, env, workdir, user, secrets, tty, stdin, health,"
-                                + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS",
+                                + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, snapshots",
                         "d.yaml:11:1: replicas: unknown field; known are name, vms, spread"),
                 errors("d.yaml", text));
     }
