@@ -41,7 +41,8 @@
             <id>default-test</id>
             <configuration>
               <excludedGroups>alone,linux,linux-portable,${excludedGroups}</excludedGroups>
-              <rerunFailingTestsCount>${vmm.tests.reruns}</rerunFailingTestsCount>
+              <!-- Some have emulated guests on any host, the demo six. -->
+              <rerunFailingTestsCount>1</rerunFailingTestsCount>
             </configuration>
           </execution>
           <execution>

@@ -124,6 +124,9 @@ public final class LocalCluster implements AutoCloseable {
                 Integer.toString(member.portBase()),
                 "--memory-mib",
                 "4096",
+                // These hosts and their emulated guests share a few processors: a pause may take longer than elsewhere.
+                "--downtime-limit-ms",
+                "8000",
                 "--token-file",
                 tokenFile.toString(),
                 "--insecure"));
