@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.ops.demo.LocalCluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.build.BuildCache;
+import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -103,6 +103,8 @@ class SystemsTest {
 
     /** An emulated dracut may take longer than exec waits. */
     private static void awaitAgent() {
-        LocalCluster.await("its agent answers", 4 * PortableNodes.LIMIT_MS, () -> pair.vm("system").path("ready").asBoolean());
+        LocalCluster.await("its agent answers", 4 * PortableNodes.LIMIT_MS, () -> pair.vm("system")
+                .path("ready")
+                .asBoolean());
     }
 }

@@ -1,7 +1,5 @@
 package dev.stardust.chunk.offline;
 
-import dev.stardust.chunk.file.SealedJson;
-import java.util.Map;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -10,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.file.DamagedFileException;
+import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
@@ -24,6 +23,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
@@ -223,7 +223,8 @@ class LocalStoreTest {
         assertEquals(
                 "{\"name\":\"zeros\",\"manifest\":\"" + root + "\",\"sizeBytes\":4096,"
                         + "\"sha256\":\"ad7facb2586fc6e966c004d7d1d16b024f5805ff7cb47c7a85dabd8b48892ca7\",\"kind\":\"disk\","
- + "\"origin\":{\"source\":\"" + dir.resolve("zeros.raw") + "\",\"made\":\"" + store.image("zeros").origin().made() + "\",\"steps\":[]}}",
+                        + "\"origin\":{\"source\":\"" + dir.resolve("zeros.raw") + "\",\"made\":\""
+                        + store.image("zeros").origin().made() + "\",\"steps\":[]}}",
                 text.substring(text.indexOf('\n') + 1));
         assertTrue(text.startsWith("stardust-image 1 crc32c="), text);
     }
@@ -231,7 +232,8 @@ class LocalStoreTest {
     @Test
     void aRecordWithoutAnOriginOpens() throws IOException {
         String root = "ab".repeat(32);
-        Map<String, Object> old = Map.of("name", "old", "manifest", root, "sizeBytes", 512, "sha256", "", "kind", "disk");
+        Map<String, Object> old =
+                Map.of("name", "old", "manifest", root, "sizeBytes", 512, "sha256", "", "kind", "disk");
         SealedJson.write(dir.resolve("store/images/old.json"), "stardust-image", 1, old);
         assertEquals(new ImageRecord("old", root, 512, "", ImageRecord.DISK), store.image("old"));
     }
