@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.hypervisor.libc.JvmOptions;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -157,7 +158,7 @@ class PortableVolumeTest {
 
     private static String exportedFact(String volume, Path folder) throws Exception {
         String file = folder.resolve(volume).toString();
-        pair.cli().run("volume", "export", volume, file).ok();
+        pair.cli().run(JvmOptions.ofNative(), "volume", "export", volume, file).ok();
         External.run(60, List.of(Tool.ofSystem("e2fsck"), "-fn", file));
         return External.run(60, List.of(Tool.ofSystem("debugfs"), "-R", "cat /fact", file))
                 .replaceFirst("debugfs .*\n", "");
