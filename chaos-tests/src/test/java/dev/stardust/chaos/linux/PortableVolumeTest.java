@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.hypervisor.libc.JvmOptions;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
