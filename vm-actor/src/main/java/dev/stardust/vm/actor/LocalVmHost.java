@@ -126,6 +126,15 @@ public final class LocalVmHost implements VmHost {
 
     @Override
     public CompletionStage<RemoteMachine> boot(VmRecord record) {
+        return run(() -> {
+                    if (hypervisors.choose(record.spec()) == Hypervisor.QEMU) {
+                        FreePorts.require(record.spec(), records);
+                    }
+                })
+                .thenCompose(free -> start(record));
+    }
+
+    private CompletionStage<RemoteMachine> start(VmRecord record) {
         ResolvedSpec spec = record.spec();
         return starts.run(() -> spec.base() == null
                 ? get(() -> create(record, "", true))

@@ -87,7 +87,7 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
     }
 
     /** Only this host reaches it where nothing else is asked for. */
-    private static String hostAddress(PortForward port) {
+    public static String hostAddress(PortForward port) {
         return port.address() == null ? "127.0.0.1" : port.address();
     }
 }

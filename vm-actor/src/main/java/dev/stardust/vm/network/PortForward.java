@@ -100,7 +100,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
     }
 
     /** Whether both cannot be on one host. */
-    boolean collides(PortForward other) {
+    public boolean collides(PortForward other) {
         return hostPort == other.hostPort
                 && isUdp() == other.isUdp()
                 && (everywhere() || other.everywhere() || address.equals(other.address));

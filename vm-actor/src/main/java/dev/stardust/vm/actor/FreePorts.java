@@ -1,0 +1,45 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.network.PortForward;
+import java.io.IOException;
+import java.util.List;
+import java.net.BindException;
+import java.net.InetSocketAddress;
+import java.net.StandardProtocolFamily;
+import java.nio.channels.DatagramChannel;
+import java.nio.channels.NetworkChannel;
+import java.nio.channels.ServerSocketChannel;
+
+/**
+ * Tries the ports of a VM on QEMU before it starts. One that goes on from saved memory would else run without them: QEMU is told of them
+ * afterwards, as after a migration.
+ */
+final class FreePorts {
+    private FreePorts() {}
+
+    /** @throws IOException that says who has one of them, if that is a VM of these */
+    static void require(ResolvedSpec vm, VmRecords others) throws IOException {
+        for (PortForward port : portsOf(vm)) {
+            String address = Nic.hostAddress(port);
+            try (NetworkChannel tried = port.isUdp()
+                    ? DatagramChannel.open(StandardProtocolFamily.INET)
+                    : ServerSocketChannel.open(StandardProtocolFamily.INET)) {
+                tried.bind(new InetSocketAddress(address, port.hostPort()));
+            } catch (BindException e) {
+                String why = others.all().values().stream()
+                        .filter(other -> other.state() == VmState.RUNNING)
+                        .filter(other -> portsOf(other.spec()).stream().anyMatch(port::collides))
+                        .map(other -> "leads to VM " + other.name() + " already")
+                        .findFirst()
+                        .orElse("cannot be had at " + address + " (" + e.getMessage() + ")");
+                throw new IOException("port " + port.hostPort() + " of this host " + why + ": give another");
+            }
+        }
+    }
+
+    private static List<PortForward> portsOf(ResolvedSpec vm) {
+        return vm.networks().stream().flatMap(nic -> nic.ports().stream()).toList();
+    }
+}
