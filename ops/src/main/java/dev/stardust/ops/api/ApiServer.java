@@ -33,6 +33,7 @@ public final class ApiServer implements AutoCloseable {
     public static final String FILE_NAME = "X-File-Name";
 
     private static final int ANSWER_TIMEOUT_S = 60;
+    private static final long MOST_WAIT_MS = 30_000;
     private static final int MAX_BODY_BYTES = 4 << 20;
     private static final int MAX_THREADS = 24;
 
@@ -65,8 +66,7 @@ public final class ApiServer implements AutoCloseable {
         });
         routes.on(
                 Api.JOB,
-                call -> CompletableFuture.completedFuture(
-                        jobs.get(call.word("job")).show()));
+                call -> jobs.get(call.word("job")).showWithin(Math.min(call.number("waitMs"), MOST_WAIT_MS)));
         routes.operations().forEach(this::serve);
         String description = OpenApi.describe(routes.operations());
         server.get(

@@ -1,5 +1,10 @@
 package dev.stardust.ops.api;
 
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.resource.Api;
 import java.util.Map;
@@ -7,6 +12,7 @@ import java.util.Map;
 /** Something that takes longer than a request: clients poll it by id. Updated by one thread, read by many. */
 public final class Job {
     private final String id;
+    private final Set<CompletableFuture<Void>> waiting = ConcurrentHashMap.newKeySet();
     private volatile long done;
     private volatile long total;
     private volatile Object result = Map.of();
@@ -38,6 +44,7 @@ public final class Job {
     void finish(Object finalResult) {
         result = finalResult;
         state = "done";
+wake();
     }
 
     void fail(ClusterException why) {
@@ -45,6 +52,26 @@ public final class Job {
         code = why.code().name();
         message = why.getMessage();
         state = "failed";
+        wake();
+    }
+
+    private void wake() {
+        waiting.forEach(one -> one.complete(null));
+    }
+
+    /** How it stands as soon as it has ended, or after so long. */
+    CompletionStage<Api.JobState> showWithin(long ms) {
+        CompletableFuture<Void> due = new CompletableFuture<>();
+        waiting.add(due);
+        if (ms == 0 || ended()) {
+            waiting.remove(due);
+            return CompletableFuture.completedStage(show());
+        }
+        // Not on the thread that ends the job, nor on the one of all timers: the answer is written to a socket.
+        return due.completeOnTimeout(null, ms, TimeUnit.MILLISECONDS).thenApplyAsync(now -> {
+            waiting.remove(due);
+            return show();
+        });
     }
 
     /** Why it failed, null if it did not. */

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Operation;
 import java.util.function.Consumer;
@@ -45,7 +46,8 @@ public final class Jobs {
         String path = "/jobs/" + ApiClient.escape(started.path("job").asText());
         try (ByteProgress bar = ByteProgress.of(label)) {
             while (true) {
-                JsonNode job = client.get(path);
+                long nextNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(POLL_MS);
+JsonNode job = client.get(path + "?waitMs=" + POLL_MS);
                 onPoll.accept(job);
                 long total = job.path("total").asLong();
                 bar.to(job.path("done").asLong(), total);
@@ -60,15 +62,16 @@ public final class Jobs {
                         throw new CliException(
                                 CliException.exitCodeOf(job.path("code").asText()),
                                 job.path("message").asText());
-                    default -> sleep();
+                    default -> sleepUntil(nextNs);
                 }
             }
         }
     }
 
-    private static void sleep() {
+    /** An older node answers at once. */
+private static void sleepUntil(long ns) {
         try {
-            Thread.sleep(POLL_MS);
+            TimeUnit.NANOSECONDS.sleep(ns - System.nanoTime());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(CliException.INTERNAL, "interrupted; the node goes on with the work");
