@@ -114,6 +114,7 @@ void boot_follow(int proc) {
 static void tidy_later(int first_root) {
     pid_t pid = fork();
     if (pid == 0) {
+        root_grow_late();
         int folder = openat(first_root, "modules", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (folder >= 0) {
             modules_for_later(folder);
@@ -142,6 +143,27 @@ static void begin_system(void) {
     reboot(RB_DISABLE_CAD); /* Then ctrl-alt-del is a signal. */
 }
 
+/* Loads the drivers and mounts the root; side by side if that is asked for. */
+static bool drivers_and_root(void) {
+    enum drivers wanted = cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL;
+    pid_t beside = -1;
+    if (cmdline_word("stardust.parallel") != NULL) {
+        modules_for_some(DRIVERS_OF_DISKS);
+        beside = fork();
+    }
+    if (beside <= 0) {
+        modules_for_some(wanted);
+    }
+    if (beside == 0) {
+        _exit(0);
+    }
+    bool mounted = root_mount();
+    if (beside > 0) {
+        waitpid(beside, NULL, 0);
+    }
+    return mounted;
+}
+
 static bool boot_own(char **arguments, char **variables) {
     mounts_begin();
     begin_console();
@@ -149,7 +171,7 @@ static bool boot_own(char **arguments, char **variables) {
     int program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int first_root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     modules_read();
-    if (!root_mount() || !root_switch()) {
+    if (!drivers_and_root() || !root_switch()) {
         return false;
     }
     take_name();

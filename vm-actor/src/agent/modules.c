@@ -120,18 +120,27 @@ static bool apply(struct rule *rule) {
     return first;
 }
 
+/* By the rule's last file, NUMBER-NAME.ko. Needed are those of disks, and what the agent and the first command rely on. */
+static enum drivers kind_of(const struct rule *rule) {
+    const char *name = rule->count == 0 ? NULL : strchr(modules[rule->order[rule->count - 1]].file, '-');
+    if (name == NULL || strstr("-virtio_pci.ko -virtio_mmio.ko -virtio_blk.ko", name) != NULL) {
+        return DRIVERS_OF_DISKS;
+    }
+    return strstr("-virtio_rng.ko -virtio_scsi.ko -sd_mod.ko -sr_mod.ko", name) != NULL ? DRIVERS_ALL : DRIVERS_NEEDED;
+}
+
 /* Loads what a device of that name needs. */
-static bool load_for(const char *name) {
+static bool load_for(const char *name, enum drivers which) {
     bool any = false;
     for (int i = 0; i < rule_count; i++) {
-        if (!rules[i].done && fnmatch(rules[i].pattern, name, 0) == 0) {
+        if (!rules[i].done && fnmatch(rules[i].pattern, name, 0) == 0 && kind_of(&rules[i]) <= which) {
             any = apply(&rules[i]) || any;
         }
     }
     return any;
 }
 
-static bool load_for_all(const char *files) {
+static bool load_for_all(const char *files, enum drivers which) {
     glob_t found;
     bool any = false;
     if (glob(files, 0, NULL, &found) != 0) {
@@ -147,7 +156,7 @@ static bool load_for_all(const char *files) {
         if (n > 0) {
             name[n] = 0;
             name[strcspn(name, "\n")] = 0;
-            any = load_for(name) || any;
+            any = load_for(name, which) || any;
         }
     }
     globfree(&found);
@@ -155,9 +164,13 @@ static bool load_for_all(const char *files) {
 }
 
 bool modules_for_devices(void) {
+    return modules_for_some(DRIVERS_ALL);
+}
+
+bool modules_for_some(enum drivers which) {
     bool any = false;
     /* A driver that came brings devices behind it: virtio_pci those of virtio. */
-    while (load_for_all("/sys/bus/*/devices/*/modalias") || load_for_all("/sys/class/input/input*/modalias")) {
+    while (load_for_all("/sys/bus/*/devices/*/modalias", which) || load_for_all("/sys/class/input/input*/modalias", which)) {
         any = true;
     }
     return any;

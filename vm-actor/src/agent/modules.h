@@ -12,6 +12,9 @@
 void modules_read(void);
 /* Loads what the devices need that are there now; whether there was any. */
 bool modules_for_devices(void);
+/* The same for some of them. */
+enum drivers { DRIVERS_OF_DISKS, DRIVERS_NEEDED, DRIVERS_ALL };
+bool modules_for_some(enum drivers which);
 void modules_for_filesystem(const char *type);
 /* Loads what can wait. The folder of the files may be elsewhere by now: it is given as an open descriptor. */
 void modules_for_later(int folder);

@@ -149,10 +149,10 @@ void network_begin(void) {
     if (interface == 0 || !link_up(interface)) {
         dprintf(2, "stardust-agent: there is no interface for stardust.ip=%s\n", wanted);
     } else if (dhcp) {
-        if (dhcp_begin(interface)) {
-            wait_for_lease();
-        } else {
+        if (!dhcp_begin(interface)) {
             dprintf(2, "stardust-agent: cannot ask for an address: %s\n", strerror(errno));
+        } else if (cmdline_word("stardust.lazy") == NULL) {
+            wait_for_lease();
         }
     } else {
         network_apply(interface, &address, &given);

@@ -22,11 +22,11 @@
 enum { WAIT_MS = 20000, STEP_MS = 10, PATH_BYTES = 256 };
 
 static const char new_root[] = "/newroot";
+static char path[PATH_BYTES]; /* Of the root's disk, once it is found. */
 
-static bool wait_for(const char *which, char path[PATH_BYTES]) {
+static bool wait_for(const char *which) {
     int64_t end = now_ms() + WAIT_MS;
     struct timespec step = {.tv_nsec = STEP_MS * 1000000L};
-    modules_for_devices();
     while (!block_find(which, path, PATH_BYTES)) {
         if (now_ms() > end) {
             dprintf(2, "stardust-agent: there is no root %s after %d s\n", which, WAIT_MS / 1000);
@@ -42,13 +42,12 @@ bool root_mount(void) {
     const char *which = cmdline_word("stardust.root");
     const char *type = cmdline_word("stardust.rootfstype");
     const char *flags = cmdline_word("stardust.rootflags");
-    char path[PATH_BYTES];
     char left[OPTIONS_BYTES];
     if (which == NULL) {
         dprintf(2, "stardust-agent: the command line has no stardust.root=\n");
         return false;
     }
-    if (!wait_for(which, path)) {
+    if (!wait_for(which)) {
         return false;
     }
     type = type != NULL ? type : block_type(path);
@@ -70,10 +69,16 @@ bool root_mount(void) {
     if (failed < 0) {
         dprintf(2, "stardust-agent: cannot mount %s as %s: %s\n", path, type, strerror(errno));
     }
-    if (failed == 0 && cmdline_word("stardust.grow") != NULL) {
+    if (failed == 0 && cmdline_word("stardust.grow") != NULL && cmdline_word("stardust.lazy") == NULL) {
         grow(path, new_root);
     }
     return failed == 0;
+}
+
+void root_grow_late(void) {
+    if (cmdline_word("stardust.grow") != NULL && cmdline_word("stardust.lazy") != NULL) {
+        grow(path, "/");
+    }
 }
 
 static void move(const char *folder) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageLinux;
@@ -38,6 +39,7 @@ final class BootKey {
         ImageLinux linux = spec.linux();
         if (spec.base() != null
                 || linux == null
+|| !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
                 || linux.initrd() != null
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
                 || spec.extras().mounts()

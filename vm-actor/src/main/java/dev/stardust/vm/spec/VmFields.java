@@ -165,14 +165,9 @@ final class VmFields {
     private static Boot boot(FieldReader in) {
         String kernel = in.text("kernel", null, PATH, "the absolute path of a kernel on the hosts");
         String initrd = in.text("initrd", null, PATH, "the absolute path of an initial RAM disk on the hosts");
-        String args = in.isList(WorkloadFields.ARGUMENTS)
-                ? ""
-                : in.text(WorkloadFields.ARGUMENTS, "", ARGS, "a command line of printable ASCII");
+        String args = commandLine(in);
         String protocol =
                 in.text("boot", "auto", PROTOCOL, "one of " + PROTOCOL.pattern().replace("|", ", "));
-        if (args.getBytes(StandardCharsets.UTF_8).length > MAX_ARGS_BYTES) {
-            in.error("args", "at most " + MAX_ARGS_BYTES + " bytes are allowed, these are " + args.length());
-        }
         if (initrd != null && kernel == null) {
             in.error("initrd", "it needs a kernel that takes it: name one");
         }
@@ -189,6 +184,19 @@ final class VmFields {
             in.error("isoEntry", "only a VM with a cd, no kernel and no BIOS takes its kernel from the CD");
         }
         return new Boot(kernel, initrd, args, BootSpec.Protocol.valueOf(protocol.toUpperCase(Locale.ROOT)), isoEntry);
+    }
+
+    /** The kernel's: {@code args} if that is a text, and {@code cmdline}, which leaves {@code args} to the command. */
+    private static String commandLine(FieldReader in) {
+        String rule = "a command line of printable ASCII";
+        String args = in.isList(WorkloadFields.ARGUMENTS) ? "" : in.text(WorkloadFields.ARGUMENTS, "", ARGS, rule);
+        String line = Stream.of(FastBoot.read(in), args, in.text("cmdline", "", ARGS, rule))
+                .filter(words -> !words.isEmpty())
+                .collect(Collectors.joining(" "));
+        if (line.length() > MAX_ARGS_BYTES) {
+            in.error(args.isEmpty() ? "cmdline" : "args", "at most " + MAX_ARGS_BYTES + " bytes are allowed, these are " + line.length());
+        }
+        return line;
     }
 
     private static List<VmSpec.Disk> disks(FieldReader in, String image) {
