@@ -64,6 +64,9 @@ public final class DiskFile implements DiskData {
                 delete(current, source);
                 current = inner;
             }
+            if (Files.isRegularFile(current) && Files.size(current) == 0) {
+                throw new IOException(name + " has 0 bytes: see whether the command or download that was to fill it failed");
+            }
             Maker maker = maker(current);
             if (maker == null) {
                 Optional<String> other = Files.isRegularFile(current) ? NoDisk.seems(current) : Optional.empty();

@@ -115,9 +115,10 @@ final class SnapshotCommand {
             List<Snapshot> here = children.getOrDefault(parent, List.of());
             for (Snapshot each : here) {
                 boolean branches = !parent.isEmpty() && here.size() > 1;
-                String at = branches ? indent + "  " : indent;
+                boolean last = each.equals(here.get(here.size() - 1));
+                String at = !branches ? indent : indent + (last ? "   " : "|  ");
                 table.row(
-                        at + each.name(),
+                        indent + (!branches ? "" : last ? "`- " : "|- ") + each.name(),
                         each.vm(),
                         time(each.made()),
                         each.memoryMib() == 0 ? "disks alone" : each.memoryMib() + " MiB",

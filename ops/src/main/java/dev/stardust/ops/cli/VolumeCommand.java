@@ -24,6 +24,7 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             VolumeListCommands.Create.class,
             VolumeListCommands.Ls.class,
+VolumeListCommands.Inspect.class,
             VolumeCommand.Clone.class,
             VolumeCommand.Snapshot.class,
             VolumeCommand.Import.class,
@@ -93,14 +94,21 @@ final class VolumeCommand {
                     "Drops what was written to a volume since it was made, once that is kept as a snapshot. Of a store:"
                             + " since it was made, cloned, sealed or resized, and nothing is kept.")
     static final class Reset extends StoreOrClusterAction {
-        @Option(names = "--to", paramLabel = "SNAPSHOT", description = "go back to this snapshot")
-        private String to;
+        @Parameters(index = "1", arity = "0..1", paramLabel = "SNAPSHOT", description = "go back to this snapshot")
+        private String snapshot;
+
+        @Option(names = "--to", paramLabel = "SNAPSHOT", description = "the same")
+        private String option;
 
         @Option(names = "--forget", description = "do not keep how it is now")
         private boolean forget;
 
         @Override
         void ask(ApiClient client) {
+            if (snapshot != null && option != null) {
+                throw new CliException(CliException.USAGE, "name one snapshot: leave --to out");
+            }
+            String to = snapshot == null ? option : snapshot;
             String kept = Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name)
                     .kept();
             out().println(name + " is as it was " + (to == null ? "made" : "at " + to)
@@ -109,7 +117,8 @@ final class VolumeCommand {
 
         @Override
         void act(LocalStore local) throws IOException {
-            requireCluster(to != null, "--to");
+            requireCluster(option != null, "--to");
+requireCluster(snapshot != null, "SNAPSHOT");
             local.volumes().reset(name);
         }
     }

@@ -177,8 +177,34 @@ final class VolumeListCommands {
         }
     }
 
-    @Command(
-            name = "rm",
+    @Command(name = "inspect", mixinStandardHelpOptions = true, description = "Shows volumes as JSON.")
+    static final class Inspect extends OfBoth {
+        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the volumes")
+        private List<String> names;
+
+        @Override
+        JsonNode here(LocalStore local) throws IOException {
+            ArrayNode all = ApiClient.JSON.createArrayNode();
+            for (String name : names) {
+                all.add(ApiClient.JSON.<JsonNode>valueToTree(local.volumes().info(name)));
+            }
+            return all;
+        }
+
+        @Override
+        JsonNode ask(ApiClient client) {
+            ArrayNode all = ApiClient.JSON.createArrayNode();
+            names.forEach(name -> all.add(client.tree(Volumes.GET, null, "", name)));
+            return all;
+        }
+
+        @Override
+        void show(PrintWriter out, JsonNode volumes) {
+            out.println(volumes.toPrettyString());
+        }
+    }
+
+    @Command(name = "rm",
             mixinStandardHelpOptions = true,
             description =
                     "Removes volumes that no VM has; of a store, 'image gc' gives back the space of what only they had.")

@@ -34,7 +34,8 @@ final class VolumeRoutes {
 
     void addTo(Routes routes) {
         routes.on(Volumes.LIST, call -> list())
-                .on(Volumes.CREATE, call -> create(call.body()))
+                .on(Volumes.GET, call -> get(call.word("volume")))
+.on(Volumes.CREATE, call -> create(call.body()))
                 .on(Volumes.REMOVE, call -> remove(call.word("volume")));
     }
 
@@ -42,6 +43,10 @@ final class VolumeRoutes {
         return node.get().catalog().shown().thenApply(picture -> picture.volumes().entrySet().stream()
                 .map(volume -> describe(picture, volume.getKey(), volume.getValue()))
                 .toArray(Volume[]::new));
+    }
+
+    private CompletionStage<Volume> get(String name) {
+        return node.get().catalog().shown().thenApply(picture -> describe(picture, name, find(picture, name)));
     }
 
     static Volume describe(Picture picture, String name, VolumeEntry volume) {

@@ -5,6 +5,7 @@ import java.util.List;
 /** Named volumes of the cluster. */
 public final class Volumes {
     public static final Operation<Void, Volume[]> LIST = Operation.get("/volumes", Volume[].class, "The volumes.");
+    public static final Operation<Void, Volume> GET = Operation.get("/volumes/{volume}", Volume.class, "A volume.");
     public static final Operation<Create, Volume> CREATE = Operation.post(
             "/volumes", Create.class, Volume.class, "Makes a volume; its disk is made when a VM uses it first.");
     public static final Operation<Void, Named> REMOVE = Operation.delete(

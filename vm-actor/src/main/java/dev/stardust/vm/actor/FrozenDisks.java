@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import java.nio.file.NoSuchFileException;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -169,13 +170,20 @@ final class FrozenDisks {
             int disk = i;
             if (layers[disk] > 0) {
                 done = done.thenCompose(before -> step.of(disk)).handle((all, failure) -> {
-                    if (failure != null) {
-                        LOG.warn("disk {} of VM {} keeps a layer more: {}", disk, vm, Causes.text(failure));
+                    if (failure != null && !isGone(Causes.of(failure))) {
+ LOG.warn("disk {} of VM {} keeps a layer more: {}", disk, vm, Causes.text(failure));
                     }
                     return null;
                 });
             }
         }
         return done;
+    }
+
+    /** Whether the VM was removed meanwhile, as those of one short command are. */
+    private static boolean isGone(Throwable cause) {
+        return cause instanceof NoSuchFileException
+                || cause.getCause() instanceof NoSuchFileException
+                || (cause instanceof WorkerException e && e.code() == WorkerException.Code.NO_SUCH_VM);
     }
 }

@@ -98,8 +98,8 @@ public final class SpecChange {
 
     /** What differs so that the VM has to be started anew, in the words of deployment files; empty if nothing does. */
     public static List<String> differences(ResolvedSpec before, ResolvedSpec after) {
-        JsonNode old = Json.tree(before.asWanted());
-        JsonNode now = Json.tree(after.asWanted());
+        JsonNode old = compared(before);
+        JsonNode now = compared(after);
         TreeSet<String> fields = new TreeSet<>();
         old.fieldNames().forEachRemaining(fields::add);
         now.fieldNames().forEachRemaining(fields::add);
@@ -113,6 +113,12 @@ public final class SpecChange {
             }
         }
         return List.copyOf(different);
+    }
+
+    /** How large a volume is, is its own matter: it grows only while no VM has it. */
+    private static JsonNode compared(ResolvedSpec spec) {
+        ResolvedSpec wanted = spec.asWanted();
+        return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream().map(volume -> volume.sized(0)).toList()));
     }
 
     private static void addExtras(JsonNode old, JsonNode now, Set<String> different) {
