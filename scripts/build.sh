@@ -15,7 +15,7 @@ main_sources() {
   for module in hypervisor-native cluster chunk-actor vm-actor migration scheduler ops; do
     printf '%s\n' "$root/$module/src/main"
   done
-  printf '%s\n' "$root/hypervisor-native/src/guest"
+  printf '%s\n' "$root/hypervisor-native/src/guest" "$root/vm-actor/src/agent"
 }
 
 built() { [ -e "$STAMP" ]; }
@@ -141,7 +141,7 @@ run_java() { # what, arguments of the command line
   case "$what" in
     cli | demo)
       case "$* " in
-        "image "* | "volume "* | "files "* | "pack "* | "bundle "* | "snapshot export "* | "snapshot import "* | *.smolmachine\ *)
+        "image "* | "volume "* | "files "* | "pack "* | "bundle "* | "snapshot export "* | "snapshot import "* | *.smolmachine[\ ?]*)
           cli_flags+=("${bulk_flags[@]}" "${native_flags[@]}")
           ;;
       esac

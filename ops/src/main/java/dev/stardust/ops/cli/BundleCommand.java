@@ -34,8 +34,8 @@ final class BundleCommand {
                         "whom you trust: lines of .pub files (default: trusted-signers in the node's data folder)")
         private Path signers;
 
-        @Parameters(paramLabel = "FILE")
-        private Path file;
+        @Parameters(paramLabel = "FILE", description = "its path, or its address on a web server")
+        private String file;
 
         @Spec
         private CommandSpec spec;
@@ -49,7 +49,7 @@ final class BundleCommand {
                 Path known = signers == null ? DataFolder.defaultPath().resolve("trusted-signers") : signers;
                 Signer signer = bundle.signerOf(Signer.read(known));
                 BundleContents contents =
-                        bundle.contents(bundle.isEncrypted() ? bundle.key(password.read(file.toString())) : null);
+                        bundle.contents(bundle.isEncrypted() ? bundle.key(password.read(bundle.toString())) : null);
                 PrintWriter out = spec.commandLine().getOut();
                 int code = read(bundle, contents, signer, out);
                 out.flush();

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.util.function.Function;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -24,6 +25,15 @@ final class BundleRun {
             description = "refuse a .smolmachine file that nobody signed whom the node trusts")
     private boolean trustedOnly;
 
+    // Of the file, once it was looked at.
+    private String shown;
+    private String key;
+
+    /** Whether that names one; an address may have a query behind it. */
+    static boolean isNamedBy(String word) {
+        return word.endsWith(SUFFIX) || (word.contains(SUFFIX + "?") && BundleFile.isOnWeb(word));
+    }
+
     /** Refuses these where no file is started: whoever gives them relies on them. */
     void requireNone() {
         if (trustedOnly || password.given()) {
@@ -33,7 +43,7 @@ final class BundleRun {
     }
 
     /** Starts its VM; what is not asked for is as it was packed. */
-    Plan run(ApiClient client, Path file, Map<String, Object> vm, Map<String, String> secrets) {
+    Plan run(ApiClient client, String file, Map<String, Object> vm, Map<String, String> secrets) {
         return given(
                 client,
                 file,
@@ -52,7 +62,7 @@ final class BundleRun {
     }
 
     /** Keeps it as a snapshot; gives that one's name. */
-    String keep(ApiClient client, Path file, String name, Map<String, String> secrets) {
+    String keep(ApiClient client, String file, String name, Map<String, String> secrets) {
         return given(client, file, (at, checked) -> Jobs.run(
                         client,
                         Bundles.IMPORT,
@@ -62,31 +72,34 @@ final class BundleRun {
                 .name());
     }
 
-    private <A> A given(ApiClient client, Path file, BiFunction<Bundles.File, Checked, A> use) {
-        if (!Files.isRegularFile(file)) {
-            throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
-        }
-        String key = key(file);
-        return Upload.to(client, file, null, path -> {
+    private <A> A given(ApiClient client, String file, BiFunction<Bundles.File, Checked, A> use) {
+        look(file);
+        Function<String, A> ask = path -> {
             Bundles.File at = new Bundles.File(path, key);
             Checked checked = client.ask(Bundles.CHECK, at);
-            tell(file, checked);
+            tell(shown, checked);
             return use.apply(at, checked);
-        });
+        };
+        return BundleFile.isOnWeb(file) ? ask.apply(file) : Upload.to(client, Path.of(file), null, ask);
     }
 
-    /** What is wrong with a file is found before it is sent. */
-    private String key(Path file) {
+    /** What is wrong with a file is found before anything is done for it; its password is asked for once. */
+    void look(String file) {
+        if (shown != null) {
+            return;
+        }
+        if (!BundleFile.isOnWeb(file) && !Files.isRegularFile(Path.of(file))) {
+            throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
+        }
         try (BundleFile bundle = BundleFile.open(file)) {
-            return bundle.isEncrypted()
-                    ? bundle.key(password.read(file.toString())).hex()
-                    : null;
+            shown = bundle.toString();
+            key = bundle.isEncrypted() ? bundle.key(password.read(shown)).hex() : null;
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, e.getMessage());
         }
     }
 
-    private static void tell(Path file, Checked checked) {
+    private static void tell(String file, Checked checked) {
         String by = checked.signer() == null
                 ? "nobody signed it: anybody may have made or changed it"
                 : checked.known() == null

@@ -28,6 +28,15 @@ final class NodeOptions {
         return new ApiClient(address, token());
     }
 
+    /** Whether one is named, or has ever run here with the usual data folder. */
+    boolean isKnown() {
+        return node != null
+                || tokenFile != null
+                || System.getenv("STARDUST_NODE") != null
+                || System.getenv("STARDUST_TOKEN_FILE") != null
+                || !Files.notExists(defaultTokenFile());
+    }
+
     private String token() {
         Path file = tokenFile != null ? tokenFile : defaultTokenFile();
         try {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import java.io.IOException;
+import java.util.function.Consumer;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -56,7 +58,7 @@ final class RunCommand implements Callable<Integer> {
             description = "guest memory, e.g. 256MiB (default of an image)")
     private String memory;
 
-    @Option(names = "--cpus", paramLabel = "N", description = "number of CPUs (default 1)")
+    @Option(names = "--cpus", paramLabel = "N", converter = WholeCpus.class, description = "number of CPUs (default 1)")
     private Integer cpus;
 
     @Option(
@@ -80,7 +82,7 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = {"--cmdline", "--args"},
             paramLabel = "TEXT",
-            description = "the kernel's command line")
+            description = "the kernel's command line; with an IMAGE, words behind its own")
     private String args;
 
     @Option(
@@ -112,6 +114,9 @@ final class RunCommand implements Callable<Integer> {
 
     @Mixin
     private BundleRun bundle;
+
+    @Option(names = "--alone", description = "run a .smolmachine file without a cluster, until Ctrl-C; nothing of it stays (default where no node is known)")
+    private boolean alone;
 
     @Option(names = "--host", paramLabel = "HOST", description = "the host to run on (default: the scheduler's choice)")
     private String host;
@@ -146,7 +151,7 @@ final class RunCommand implements Callable<Integer> {
             paramLabel = "IMAGE",
             description = {
                 "an image of the cluster that is started, or",
-                "a .smolmachine file of 'stardust pack', whose VM goes on from its moment, or",
+                "a .smolmachine file of 'stardust pack', here or on a web server, whose VM goes on from its moment, or",
                 "an ISO file that the node can read: imported, put into the CD drive and started"
             })
     private String word;
@@ -162,11 +167,14 @@ final class RunCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Override
-    public Integer call() {
-        if (word != null && word.endsWith(BundleRun.SUFFIX)) {
+    public Integer call() throws IOException {
+        if (word != null && BundleRun.isNamedBy(word)) {
             return runBundle();
         }
         bundle.requireNone();
+        if (alone) {
+            throw new CliException(CliException.USAGE, "--alone is for a " + BundleRun.SUFFIX + " file, which has all that its VM needs");
+        }
         if (word != null && !word.endsWith(".iso")) {
             return runImage();
         }
@@ -194,9 +202,6 @@ final class RunCommand implements Callable<Integer> {
         put(vm, "initrd", absolute(initrd));
         put(vm, "boot", how);
         put(vm, "args", args);
-        if (!images.isEmpty()) {
-            vm.put("disks", images.stream().map(DiskOption::parse).toList());
-        }
         put(vm, "cd", cd);
         put(vm, "isoEntry", isoEntry);
         Plan result = start(client, vm);
@@ -204,12 +209,11 @@ final class RunCommand implements Callable<Integer> {
             saveBase(client);
             return 0;
         }
-        output.print(spec.commandLine().getOut(), result, out -> PsCommand.table(result.vms())
-                .print(out));
-        return 0;
+        print(result);
+return 0;
     }
 
-    private int runBundle() {
+    private int runBundle() throws IOException {
         if (kernel != null
                 || initrd != null
                 || base != null
@@ -227,10 +231,19 @@ final class RunCommand implements Callable<Integer> {
                             + " --disk, --hypervisor, --save-base, the options of ISOs and a COMMAND out");
         }
         ofImage.requireNoneBut(true);
-        Plan result = bundle.run(node.client(), Path.of(word), common(false), ofImage.secrets());
-        output.print(spec.commandLine().getOut(), result, out -> PsCommand.table(result.vms())
-                .print(out));
+        Map<String, Object> vm = common(false);
+        bundle.look(word);
+        Consumer<ApiClient> start = client -> print(bundle.run(client, word, vm, ofImage.secrets()));
+        if (alone || !node.isKnown()) {
+            new PassingNode(spec.commandLine().getErr()).serve(start);
+} else {
+start.accept(node.client());
+}
         return 0;
+    }
+
+    private void print(Plan result) {
+        output.print(spec.commandLine().getOut(), result, out -> PsCommand.table(result.vms()).print(out));
     }
 
     private Plan start(ApiClient client, Map<String, Object> vm) {
@@ -262,6 +275,9 @@ final class RunCommand implements Callable<Integer> {
         if (!all.isEmpty()) {
             vm.put("networks", all);
         }
+        if (!images.isEmpty()) {
+            vm.put("disks", images.stream().map(DiskOption::parse).toList());
+        }
         vm.putAll(devices.given());
         return vm;
     }
@@ -272,15 +288,10 @@ final class RunCommand implements Callable<Integer> {
             if (kernel != null
                     || initrd != null
                     || base != null
-                    || devices.given().containsKey("cd")
-                    || !images.isEmpty()
-                    || isoBoot != null
-                    || isoEntry != null
-                    || boot != null
-                    || args != null) {
+                    || devices.given().containsKey("cd") || isoBoot != null || isoEntry != null || boot != null) {
                 throw new CliException(
                         CliException.USAGE,
-                        "an IMAGE starts by itself: leave --kernel, --initrd, --cmdline, --boot, --base, --disk, --cd and"
+                        "an IMAGE starts by itself: leave --kernel, --initrd, --boot, --base, --cd and"
                                 + " the options of ISOs out, or the word '" + word + "'");
             }
             if (saveBase != null && !ofImage.detached()) {
@@ -290,6 +301,7 @@ final class RunCommand implements Callable<Integer> {
             boolean terminal = ofImage.command().terminal();
             Map<String, Object> vm = common(true);
             ofImage.addTo(vm, word, command);
+put(vm, "cmdline", args);
             ApiClient client = node.client();
             String image = ImagePull.ensure(client, word, err);
             name = name != null ? name : ImageOptions.nameFor(image);

@@ -39,8 +39,8 @@ final class SnapshotFileCommands {
         @Mixin
         private BundleRun bundle;
 
-        @Parameters(paramLabel = "FILE")
-        private Path file;
+        @Parameters(paramLabel = "FILE", description = "its path, or its address on a web server")
+        private String file;
 
         @Option(names = "--name", paramLabel = "NAME", description = "its name (default: the VM's)")
         private String name;

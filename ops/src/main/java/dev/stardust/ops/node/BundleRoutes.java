@@ -108,17 +108,15 @@ final class BundleRoutes {
         RingTier ring = member.chunks().tier();
         List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
         return ring.bring(ids)
-                .thenApplyAsync(
-                        here -> FileWork.done(() -> new Chunks(ChunkBatch.answer(ids, ring))), member.blocking());
+                .thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
     }
 
     private CompletionStage<Checked> check(Bundles.File request) {
         Member member = node.get();
-        Path path = Names.readable(settings, request.path());
+        String path = readable(request.path());
         return member.catalog()
                 .shown()
-                .thenApplyAsync(
-                        picture -> FileWork.done(() -> {
+                .thenCompose(picture -> member.withFiles(() -> {
                             try (BundleFile file = BundleFile.open(path)) {
                                 Signer known = file.signerOf(signers());
                                 PackedVm vm = contents(file, request.key()).vm();
@@ -133,8 +131,11 @@ final class BundleRoutes {
                                                         + vm.vm().hypervisor().label()
                                                         + ": it boots from its disks"));
                             }
-                        }),
-                        member.blocking());
+                        }));
+    }
+
+    private String readable(String where) {
+        return BundleFile.isOnWeb(where) ? where : Names.readable(settings, where).toString();
     }
 
     private List<Signer> signers() throws IOException {
@@ -204,7 +205,9 @@ final class BundleRoutes {
 
     /** A file that was brought here for this has served. */
     private <T> T forgotten(String path, T answer) {
-        uploads.forget(Path.of(path));
+        if (!BundleFile.isOnWeb(path)) {
+uploads.forget(Path.of(path));
+}
         return answer;
     }
 
@@ -215,11 +218,10 @@ final class BundleRoutes {
      */
     private CompletionStage<SnapshotEntry> taken(Bundles.Import request, BiConsumer<Picture, String> room, Job job) {
         Member member = node.get();
-        Path path = Names.readable(settings, request.path());
+        String path = readable(request.path());
         return member.catalog()
                 .current()
-                .thenApplyAsync(
-                        picture -> FileWork.done(() -> {
+                .thenCompose(picture -> member.withFiles(() -> {
                             try (BundleFile file = BundleFile.open(path)) {
                                 requireTrust(file, request);
                                 BundleContents contents = contents(file, request.key());
@@ -230,8 +232,7 @@ final class BundleRoutes {
                                 contents.copy(vm, member.chunks().tier(), job::progress);
                                 return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
                             }
-                        }),
-                        member.blocking());
+                        }));
     }
 
     private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {

@@ -56,7 +56,7 @@ public final class Bundles {
     /**
      * A file.
      *
-     * @param path on the node's host
+     * @param path on the node's host, or its address on a web server
      * @param key what it is encrypted with, 64 hex digits; missing if it is not
      */
     public record File(@Needed String path, String key) {}

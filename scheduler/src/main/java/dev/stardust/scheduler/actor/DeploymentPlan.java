@@ -119,6 +119,7 @@ public final class DeploymentPlan {
         }
         requireItsFolders(wanted, before, place);
         if (options.freshDisks().contains(name)) {
+            requireOwnVolumes(wanted, before);
             return changed(before, wanted, place, SpecChange.differences(before.spec(), wanted.spec()), true, false);
         }
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
@@ -142,9 +143,7 @@ public final class DeploymentPlan {
     /** Saved memory goes on only over volumes of its moment. */
     private void requireNewVolumes(VmEntry wanted) {
         for (VolumeMount volume : wanted.spec().extras().volumes()) {
-            if (volume.content() != null
-                    && !volume.readOnly()
-                    && picture.volumes().containsKey(volume.name())) {
+            if (overwrites(volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "VM " + wanted.spec().name() + " would begin with a volume " + volume.name()
@@ -152,6 +151,24 @@ public final class DeploymentPlan {
                                 + " 'stardust volume rm " + volume.name() + "'");
             }
         }
+    }
+
+    /** Only what a VM writes to is kept before it goes back; and a snapshot from a file may name any volume. */
+    private void requireOwnVolumes(VmEntry wanted, VmEntry before) {
+        for (VolumeMount volume : wanted.spec().extras().volumes()) {
+            boolean own = before.spec().extras().volumes().stream()
+                    .anyMatch(has -> has.name().equals(volume.name()) && !has.readOnly());
+            if (!own && overwrites(volume)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "VM " + wanted.spec().name() + " would overwrite the volume " + volume.name()
+                                + ", which it does not write to now: start a copy by 'stardust clone SNAPSHOT' instead");
+            }
+        }
+    }
+
+    private boolean overwrites(VolumeMount volume) {
+        return volume.content() != null && !volume.readOnly() && picture.volumes().containsKey(volume.name());
     }
 
     /** A folder is that of the host that was meant; a VM stays on its own. */

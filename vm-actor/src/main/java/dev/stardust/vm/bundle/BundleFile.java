@@ -17,49 +17,56 @@ import java.util.Collection;
  * against the file's own before memory is taken, and a signature is right, or the file is refused.
  */
 public final class BundleFile implements AutoCloseable {
-    private static final int PART_BYTES = 1 << 20;
 
     /** Part of a process's memory that an index may have; what is made of it takes some times as much. */
     private static final int MEMORY_PART = 32;
 
     private static final long LEAST_MEMORY = 16 << 20;
 
-    private final Path path;
-    private final FileChannel in;
+    private final BundleBytes in;
     private final Header header;
     private final Footer footer;
     private final byte[] contents;
     private final long contentsAt;
 
-    private BundleFile(Path path, FileChannel in) throws IOException {
-        this.path = path;
+    private BundleFile(BundleBytes in) throws IOException {
         this.in = in;
         long size = in.size();
         if (size < BundleFormat.HEADER_BYTES + BundleFormat.FOOTER_BYTES) {
-            throw new BundleException(path + " is no VM that 'stardust pack' wrote: it has " + size + " bytes");
+            throw new BundleException(in + " is no VM that 'stardust pack' wrote: it has " + size + " bytes");
         }
         byte[] begin = read(0, BundleFormat.HEADER_BYTES);
-        header = Header.read(begin, path);
-        footer = Footer.read(read(size - BundleFormat.FOOTER_BYTES, BundleFormat.FOOTER_BYTES), path);
+        header = Header.read(begin, in);
+        footer = Footer.read(read(size - BundleFormat.FOOTER_BYTES, BundleFormat.FOOTER_BYTES), in);
         long room = size - BundleFormat.HEADER_BYTES - BundleFormat.FOOTER_BYTES;
         if (footer.contentsBytes() < 0 || footer.contentsBytes() > room) {
-            throw BundleFormat.damaged(path, "the length of the index");
+            throw BundleFormat.damaged(in, "the length of the index");
         }
         long most = Math.max(LEAST_MEMORY, Runtime.getRuntime().maxMemory() / MEMORY_PART);
         if (footer.contentsBytes() > most) {
             throw new BundleException(
-                    path + " has an index of " + footer.contentsBytes() + " bytes, and this process takes " + most
+                    in + " has an index of " + footer.contentsBytes() + " bytes, and this process takes " + most
                             + ": pack the VM by its disks alone, or leave what it does not need out of them");
         }
         contentsAt = size - BundleFormat.FOOTER_BYTES - footer.contentsBytes();
         contents = read(contentsAt, (int) footer.contentsBytes());
         if (!BundleFormat.root(begin, contents).equals(footer.root())) {
-            throw BundleFormat.damaged(path, "the index");
+            throw BundleFormat.damaged(in, "the index");
         }
         if (isSigned() && !Signer.signed(footer.signer(), footer.root(), footer.signature())) {
-            throw new BundleException("the signature of " + path + " is forged: it is not by the key " + signer()
+            throw new BundleException("the signature of " + in + " is forged: it is not by the key " + signer()
                     + " that it names; have the file from who made it");
         }
+    }
+
+    /** Whether that names one on a web server. */
+    public static boolean isOnWeb(String where) {
+        return where.matches("(?is)https?://.*");
+    }
+
+    /** Opens one by its path, or its address on a web server. */
+    public static BundleFile open(String where) throws IOException {
+        return isOnWeb(where) ? new BundleFile(new WebBytes(where)) : open(Path.of(where));
     }
 
     /** Opens one. */
@@ -69,7 +76,7 @@ public final class BundleFile implements AutoCloseable {
         }
         FileChannel in = FileChannel.open(path);
         try {
-            return new BundleFile(path, in);
+            return new BundleFile(new FileBytes(path, in));
         } catch (IOException | RuntimeException e) {
             in.close();
             throw e;
@@ -106,7 +113,7 @@ public final class BundleFile implements AutoCloseable {
 
     /** What it is opened with; whether the password is right is seen then. */
     public BundleKey key(char[] password) throws BundleException {
-        return BundleKey.of(password, header, path);
+        return BundleKey.of(password, header, in);
     }
 
     /**
@@ -116,30 +123,22 @@ public final class BundleFile implements AutoCloseable {
      */
     public BundleContents contents(BundleKey key) throws IOException {
         if (key == null && isEncrypted()) {
-            throw new BundleException(path + " is encrypted: give its password, by --password-file");
+            throw new BundleException(in + " is encrypted: give its password, by --password-file");
         }
         byte[] plain = isEncrypted() ? key.open(BundleKey.CONTENTS, contents) : contents;
         if (plain == null) {
-            throw new BundleException("this is not the password of " + path + ": try another");
+            throw new BundleException("this is not the password of " + in + ": try another");
         }
         return new BundleContents(this, plain, isEncrypted() ? key : null, contentsAt);
     }
 
     byte[] read(long at, int length) throws IOException {
-        byte[] bytes = new byte[length];
-        for (int done = 0; done < length; ) {
-            int n = in.read(ByteBuffer.wrap(bytes, done, Math.min(PART_BYTES, length - done)), at + done);
-            if (n < 0) {
-                throw new EOFException(path + " became shorter while it was read: copy it again");
-            }
-            done += n;
-        }
-        return bytes;
+ return in.read(at, length);
     }
 
     @Override
     public String toString() {
-        return path.toString();
+        return in.toString();
     }
 
     @Override

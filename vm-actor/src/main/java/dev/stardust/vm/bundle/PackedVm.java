@@ -1,5 +1,6 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.vm.spec.VolumeMount;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -57,7 +58,15 @@ public record PackedVm(String made, ResolvedSpec vm) {
                     "VM " + saved.name() + " starts a kernel that is a file of its host ("
                             + saved.boot().kernel() + "): only VMs of images are packed, see 'stardust kernel import'");
         }
-        saved.requireMovable();
+        saved.requireSavable();
+        for (VolumeMount volume : saved.extras().volumes()) {
+            if (volume.readOnly()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "VM " + saved.name() + " only reads the volume " + volume.name()
+                                + ", which is its cluster's and not its own: give it one that it may write to, see 'stardust volume clone'");
+            }
+        }
         return new PackedVm(made, travelling(saved, disksAlone || saved.memory() == null));
     }
 
@@ -102,7 +111,7 @@ public record PackedVm(String made, ResolvedSpec vm) {
     /** Its size, for people. */
     public String size() {
         return vm.memoryMib() + " MiB of memory, CPUs: " + vm.cpus().count() + ", disks: "
-                + vm.disks().size();
+                + vm.disks().size() + (vm.extras().volumes().isEmpty() ? "" : ", volumes: " + vm.extras().volumes().size());
     }
 
     /** Names of the secrets that its command finds. */
@@ -168,10 +177,24 @@ public record PackedVm(String made, ResolvedSpec vm) {
         vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
-        parts().forEach(part -> requireId(part.manifest()));
+        requireOwnVolumes();
+parts().forEach(part -> requireId(part.manifest()));
         if (hasMemory()) {
             requireId(vm.state());
             require(vm.hypervisor() != Hypervisor.AUTO);
+        }
+    }
+
+    /** One without content would be whichever the cluster has by that name. */
+    private void requireOwnVolumes() {
+        List<VolumeMount> volumes = vm.extras().volumes();
+        require(volumes.size() <= MOST_DISKS && (volumes.isEmpty() || vm.linux() != null));
+        require(volumes.stream().map(VolumeMount::name).distinct().count() == volumes.size());
+        for (VolumeMount volume : volumes) {
+            require(volume.content() != null);
+            require(VolumeMount.wrongName(volume.name()).isEmpty());
+            require(VolumeMount.wrongPath(volume.path()).isEmpty());
+            require(volume.sizeMib() >= VolumeMount.LEAST_SIZE_MIB && volume.sizeMib() <= VolumeMount.MOST_SIZE_MIB);
         }
     }
 
@@ -213,7 +236,8 @@ public record PackedVm(String made, ResolvedSpec vm) {
             all.add(new Part(vm.memory(), (long) vm.memoryMib() << 20));
         }
         vm.disks().forEach(disk -> all.add(new Part(disk.manifest(), Long.MAX_VALUE)));
-        JsonNode disc = vm.extras().devices().get("cd");
+        vm.extras().volumes().forEach(volume -> all.add(new Part(volume.content(), (long) volume.sizeMib() << 20)));
+JsonNode disc = vm.extras().devices().get("cd");
         if (disc != null) {
             all.add(new Part(disc.asText(), Long.MAX_VALUE));
         }
