@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.node.SharedFolder;
+import dev.stardust.ops.member.SharedFolder;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.resource.Nodes;

@@ -1,5 +1,8 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.StartSpace;
 import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;

@@ -1,5 +1,9 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.routes.MemberRoutes;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -36,7 +40,6 @@ final class NodeService implements AutoCloseable {
     private final WorkerLauncher launcher;
     private volatile Identity identity;
     private final Routes routes = new Routes();
-    private final ClusterRoutes clusterRoutes = new ClusterRoutes(this::member);
     private final CompletableFuture<Member> joined = new CompletableFuture<>();
     private volatile Member member;
     private volatile boolean starting;
@@ -51,35 +54,12 @@ final class NodeService implements AutoCloseable {
                 .on(
                         Nodes.JOIN,
                         call -> join(Sponsor.at(new ApiClient(call.body().member(), token))));
-        clusterRoutes.addTo(routes);
-        UploadFolder uploads = new UploadFolder(settings.data().resolve("uploads"));
-        new UploadRoutes(uploads, this::member).addTo(routes);
-        ImageRoutes images = new ImageRoutes(settings, uploads, this::member);
-        images.addTo(routes);
-        new RegistryRoutes(settings, uploads, this::member, images).addTo(routes);
-        new KernelRoutes(settings, uploads, this::member).addTo(routes);
-        new BaseRoutes(this::member).addTo(routes);
-        new VolumeRoutes(this::member).addTo(routes);
-        VmRoutes vms = new VmRoutes(this::member);
-        vms.addTo(routes);
-        DeploymentRoutes deployments = new DeploymentRoutes(this::member, vms);
-        deployments.addTo(routes);
-        new SnapshotRoutes(this::member, deployments).addTo(routes);
-        new DiffRoutes(settings, this::member).addTo(routes);
-        new VolumeContentRoutes(settings, uploads, this::member).addTo(routes);
-        new BundleRoutes(settings, uploads, this::member, deployments).addTo(routes);
-        new MigrationRoutes(this::member).addTo(routes);
-        new GuestRoutes(this::member).addTo(routes);
+        MemberRoutes.addTo(routes, settings, this::member);
     }
 
     /** All that it can be asked for. */
     Routes routes() {
         return routes;
-    }
-
-    /** What it says of its cluster to one that wants to join. */
-    ClusterRoutes cluster() {
-        return clusterRoutes;
     }
 
     /** Takes its place in the cluster again, if it has one. */
@@ -95,7 +75,7 @@ final class NodeService implements AutoCloseable {
     private synchronized void become(RaftRegistry registry) throws IOException, InterruptedException {
         starting = true;
         try {
-            member = Member.start(settings, identity, registry, launcher);
+            member = Member.start(settings, identity, registry, launcher, WorkerMain.class);
             joined.complete(member);
             LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());
         } finally {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import java.util.Map;
+import dev.stardust.ops.api.Call;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.cli.ApiClient;
@@ -51,12 +53,12 @@ interface Sponsor {
         return new Sponsor() {
             @Override
             public Cluster cluster() {
-                return member.cluster().cluster().toCompletableFuture().join();
+                return member.routes().ask(Nodes.CLUSTER, Call.of(null, Map.of())).toCompletableFuture().join();
             }
 
             @Override
             public void admit(Newcomer newcomer) {
-                member.cluster().admit(newcomer).toCompletableFuture().join();
+                member.routes().ask(Nodes.ADMIT, Call.of(newcomer, Map.of())).toCompletableFuture().join();
             }
         };
     }

@@ -1,2 +1,2 @@
-/** A node: its settings, its parts, and who answers each operation of its API. */
+/** The processes of a host: a node from its start until it is in a cluster, and workers. */
 package dev.stardust.ops.node;

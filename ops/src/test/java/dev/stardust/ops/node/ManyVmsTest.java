@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.member.Member;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 

@@ -64,8 +64,6 @@ public record ResolvedSpec(
     /** Begins what is the base of a VM that was spared its boot; no base of a user is called so. */
     private static final String BOOT = "boot:";
 
-    /** The least size of a disk whose system can use it; only what is written takes room. */
-    private static final long ROOM_BYTES = 10L << 30;
 
     public ResolvedSpec {
         hypervisor = hypervisor == null ? Hypervisor.AUTO : hypervisor;
@@ -246,128 +244,7 @@ public record ResolvedSpec(
      */
     public static ResolvedSpec of(
             VmSpec spec, Map<String, ImageEntry> images, Map<String, BaseEntry> bases, Kernels kernels, Sizes sizes) {
-        spec.disks().forEach(disk -> find("image", disk.image(), images, spec.name()));
-        ImageBoot start = spec.base() == null ? start(spec, images) : null;
-        List<Disk> disks = new ArrayList<>();
-        for (VmSpec.Disk disk : spec.disks()) {
-            boolean roomy = disks.isEmpty() && start != null && start.fillsDisk();
-            disks.add(disk(spec.name(), disk, images.get(disk.image()), roomy, sizes));
-        }
-        if (spec.base() == null) {
-            return new ResolvedSpec(
-                    spec.name(),
-                    spec.memoryMib(),
-                    spec.cpus(),
-                    spec.boot(),
-                    disks,
-                    spec.networks().stream().map(Nic::of).toList(),
-                    extras(spec, images),
-                    null,
-                    null,
-                    null,
-                    spec.strict() || spec.extras().vsock(),
-                    spec.spread(),
-                    spec.hypervisor(),
-                    start == null ? null : ImageLinux.of(start, kernels, spec.name()),
-                    workload(spec, start),
-                    null);
-        }
-        BaseEntry base = find("base", spec.base(), bases, spec.name());
-        if (!disks.isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.USAGE, "VM " + spec.name() + " starts from a base, which has its disks: name no images");
-        }
-        if (!spec.networks().isEmpty() || !spec.extras().equals(Extras.NONE)) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from a base, whose devices are its disks alone: leave networks,"
-                            + " volumes, " + DeviceKinds.names() + " out");
-        }
-        if (!spec.workload().equals(Workload.OF_IMAGE)) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from a base, whose command runs already: leave command, env, secrets"
-                            + " and health out");
-        }
-        if (spec.memoryMib() != 0 && spec.memoryMib() != base.memoryMib()) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib()
-                            + " MiB of memory: leave memory out or give just that");
-        }
-        if (!spec.cpus().equals(Cpus.ONE) && !spec.cpus().equals(base.cpus())) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has "
-                            + base.cpus().count() + " CPUs ("
-                            + base.cpus().template() + "): leave cpus and cpu out or give just that");
-        }
-        return new ResolvedSpec(
-                spec.name(),
-                base.memoryMib(),
-                base.cpus(),
-                base.boot(),
-                base.disks(),
-                List.of(),
-                Extras.NONE,
-                spec.base(),
-                base.memory(),
-                base.state(),
-                spec.strict(),
-                spec.spread(),
-                base.hypervisor(),
-                base.linux(),
-                base.workload(),
-                null);
-    }
-
-    private static Disk disk(String vm, VmSpec.Disk disk, ImageEntry image, boolean roomy, Sizes sizes) {
-        long usual = roomy && !disk.readOnly() ? ROOM_BYTES : 0;
-        long wanted = disk.sizeMib() == null ? Math.max(usual, image.sizeBytes()) : (long) disk.sizeMib() << 20;
-        if (wanted < image.sizeBytes()) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "VM " + vm + " is to have a disk of " + disk.sizeMib() + " MiB, but the image " + disk.image()
-                            + " has " + ((image.sizeBytes() + (1 << 20) - 1) >> 20) + " MiB: give at least that");
-        }
-        return wanted == image.sizeBytes()
-                ? new Disk(image.manifest(), disk.readOnly(), disk.limit())
-                : new Disk(sizes.larger(image.manifest(), wanted), disk.readOnly(), disk.limit(), image.manifest());
-    }
-
-    /** How the first disk's image starts, or null if the VM starts something else. */
-    private static ImageBoot start(VmSpec spec, Map<String, ImageEntry> images) {
-        boolean other = spec.boot().kernel() != null
-                || spec.extras().cd() != null
-                || spec.disks().isEmpty();
-        ImageBoot start = other ? null : images.get(spec.disks().get(0).image()).boot();
-        boolean forAgent =
-                !spec.workload().equals(Workload.OF_IMAGE) || spec.extras().mounts();
-        if (start == null && forAgent) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "VM " + spec.name()
-                            + " has a command, environment, secrets, volumes or a health check, which only a"
-                            + " VM takes that starts from an image with an agent in it: "
-                            + (spec.disks().isEmpty()
-                                    ? "name an image"
-                                    : "'stardust image ls' shows which do; import a root without a kernel with --boot"));
-        }
-        return start;
-    }
-
-    private static Workload workload(VmSpec spec, ImageBoot start) {
-        if (start == null) {
-            return null;
-        }
-        return spec.workload().over(start.workload() == null ? Workload.OF_IMAGE : start.workload());
-    }
-
-    private static Extras extras(VmSpec spec, Map<String, ImageEntry> images) {
-        String cd = spec.extras().cd();
-        return cd == null
-                ? spec.extras()
-                : spec.extras().withCd(find("image", cd, images, spec.name()).manifest());
+        return SpecResolver.resolve(spec, images, bases, kernels, sizes);
     }
 
     private ResolvedSpec with(List<Nic> otherNetworks, Extras otherExtras, Hypervisor otherHypervisor) {
@@ -632,17 +509,4 @@ public record ResolvedSpec(
         return extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
     }
 
-    private static <T> T find(String kind, String name, Map<String, T> known, String vm) {
-        T found = known.get(name);
-        if (found == null) {
-            throw new ClusterException(
-                    ErrorCode.NOT_FOUND,
-                    "VM " + vm + " needs the " + kind + " '" + name + "', which is not there; "
-                            + (known.isEmpty()
-                                    ? "there is none yet: see 'stardust " + kind + " --help'"
-                                    : "there are " + String.join(", ", new TreeSet<>(known.keySet()))
-                                            + EditDistance.hint(name, known.keySet())));
-        }
-        return found;
-    }
 }

@@ -1,0 +1,66 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.MachineInfo;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.Workers;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Collects what {@link Inventory} compares: files, workers and registry. */
+final class InventoryReader {
+    private static final Logger LOG = LoggerFactory.getLogger(InventoryReader.class);
+    private static final Duration RETRY = Duration.ofSeconds(2);
+
+    private InventoryReader() {}
+
+    /** Tries until it has it: a node without its VMs is of no use, and without a majority nothing may be ended. */
+    static CompletionStage<List<Inventory.Step>> read(
+            String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
+        return once(hostId, catalog, host, workers).exceptionallyCompose(failure -> {
+            LOG.warn("cannot take stock of this host's VMs yet: {}", failure.getMessage());
+            return Hosts.later(RETRY, () -> read(hostId, catalog, host, workers));
+        });
+    }
+
+    private static CompletionStage<List<Inventory.Step>> once(
+            String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
+        return catalog.current().thenCombine(host.records(), Read::new).thenCompose(read -> machines(workers)
+                .thenApply(machines -> {
+                    Map<String, ResolvedSpec> specs = new HashMap<>();
+                    read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
+                    return Inventory.plan(
+                            hostId, read.records(), machines, read.picture().placements(), specs);
+                }));
+    }
+
+    private record Read(Picture picture, Map<String, VmRecord> records) {}
+
+    private static CompletionStage<Map<String, MachineInfo>> machines(Workers workers) {
+        List<CompletableFuture<MachineInfo>> asked = new ArrayList<>();
+        for (RemoteMachine machine : workers.machines()) {
+            asked.add(machine.status()
+                    .thenApply(
+                            s -> new MachineInfo(machine.name(), machine.epoch(), machine.tag(), s.phase(), s.reason()))
+                    .toCompletableFuture());
+        }
+        return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new)).thenApply(done -> {
+            Map<String, MachineInfo> found = new HashMap<>();
+            asked.forEach(a -> found.put(a.join().vm(), a.join()));
+            return found;
+        });
+    }
+}

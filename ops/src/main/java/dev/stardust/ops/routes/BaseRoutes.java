@@ -1,0 +1,92 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Images.Base;
+import dev.stardust.ops.resource.Images.Save;
+import dev.stardust.ops.resource.Images.Saved;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Keeping;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Bases: VMs that were kept at one moment, for others to start from. */
+final class BaseRoutes {
+    private static final Duration SAVE_TIMEOUT = Duration.ofMinutes(5);
+
+    private final Supplier<Member> node;
+
+    BaseRoutes(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Images.BASES, call -> list())
+                .on(Images.SAVE_BASE, call -> save(call.body()))
+                .on(
+                        Images.REMOVE_BASE,
+                        call -> ImageRoutes.forget(
+                                node.get(), Kind.BASES, "base", call.word("base"), (picture, base) -> List.of()));
+    }
+
+    private CompletionStage<Base[]> list() {
+        return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.BASES).entrySet().stream()
+                .map(base -> new Base(
+                        base.getKey(), base.getValue().memory(), base.getValue().memoryMib()))
+                .toArray(Base[]::new));
+    }
+
+    private CompletionStage<Saved> save(Save request) {
+        String vm = request.vm();
+        Names.require("a base", request.name());
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            SnapshotDesk.requireNew(picture, request.name());
+            String host = picture.requireAlive(vm);
+            picture.vms().get(vm).spec().requireMovable();
+            requireDisksAlone(picture.vms().get(vm).spec());
+            return member.hostDesk()
+                    .<BaseSaver.Saved>ask(
+                            host,
+                            SAVE_TIMEOUT,
+                            "saving VM " + vm + " as a base",
+                            told -> new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, told))
+                    .thenCompose(saved -> enter(member, request.name(), saved));
+        });
+    }
+
+    private static CompletionStage<Saved> enter(Member member, String base, BaseSaver.Saved saved) {
+        if (saved.entry() == null) {
+            throw new ClusterException(ErrorCode.INTERNAL, saved.error());
+        }
+        return member.catalog().change("naming base " + base, picture -> {
+            SnapshotDesk.requireNew(picture, base);
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.BASES, base), picture.unchanged(Kind.SNAPSHOTS, base)),
+                    List.of(Kind.BASES.put(base, saved.entry())),
+                    new Saved(base, saved.entry().memoryMib(), saved.storedBytes()));
+        });
+    }
+
+    private static void requireDisksAlone(ResolvedSpec vm) {
+        if (!vm.networks().isEmpty() || !vm.extras().equals(Extras.NONE)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + vm.name()
+                            + " has more devices than disks, which VMs that start from a base have not: run it"
+                            + " without networks (--net none), volumes, " + DeviceKinds.names());
+        }
+    }
+}

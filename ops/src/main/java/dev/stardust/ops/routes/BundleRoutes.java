@@ -1,0 +1,268 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.FileWork;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Bundles.Checked;
+import dev.stardust.ops.resource.Bundles.Chunks;
+import dev.stardust.ops.resource.Bundles.Contents;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.bundle.BundleContents;
+import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleKey;
+import dev.stardust.vm.bundle.ChunkBatch;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.spec.Keeping;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+
+/** VMs on their way into files and out of them. Who asks writes the files: keys to sign with and passwords never come here. */
+final class BundleRoutes {
+    private static final String SIGNERS = "trusted-signers";
+
+    private final Settings settings;
+    private final UploadFolder uploads;
+    private final Supplier<Member> node;
+    private final DeploymentRoutes deployments;
+
+    BundleRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node, DeploymentRoutes deployments) {
+        this.settings = settings;
+        this.uploads = uploads;
+        this.node = node;
+        this.deployments = deployments;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Bundles.PACK, call -> pack(call.body()))
+                .on(Bundles.CHUNKS, call -> chunks(call.body()))
+                .on(Bundles.CHECK, call -> check(call.body()))
+                .on(Bundles.RUN, call -> run(call.body(), call.job()))
+                .on(Bundles.IMPORT, call -> importSnapshot(call.body(), call.job()));
+    }
+
+    private CompletionStage<Contents> pack(Bundles.Pack request) {
+        Member member = node.get();
+        boolean disksAlone = Boolean.FALSE.equals(request.memory());
+        return member.catalog().current().thenCompose(picture -> {
+            SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
+            if (snapshot == null && !picture.vms().containsKey(request.of())) {
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "there is neither a VM nor a snapshot " + request.of()
+                                + ": see 'stardust ps' and 'stardust snapshot ls'");
+            }
+            if (snapshot != null) {
+                return CompletableFuture.completedStage(contents(request, snapshot.spec(), snapshot.made()));
+            }
+            ResolvedSpec now = picture.vms().get(request.of()).spec();
+            PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
+            String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
+            // Disks alone are to be whole without the memory that goes with them.
+            return member.snapshots()
+                    .keep(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
+                    .thenApply(saved -> contents(request, saved.spec(), made));
+        });
+    }
+
+    private static Contents contents(Bundles.Pack request, ResolvedSpec saved, String made) {
+        PackedVm vm = PackedVm.of(saved, made, Boolean.FALSE.equals(request.memory()));
+        if (Boolean.TRUE.equals(request.memory()) && !vm.hasMemory()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    request.of() + " did not run and has no memory to pack: start it first, or leave --with-state out");
+        }
+        if (vm.hasMemory() && !vm.secrets().isEmpty() && !request.encrypted()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the memory of " + request.of() + " may have its secrets in it (" + String.join(", ", vm.secrets())
+                            + "): add --encrypt, or leave the memory out by --disk-only");
+        }
+        return new Contents(Json.tree(vm));
+    }
+
+    private CompletionStage<Chunks> chunks(byte[] asked) {
+        Member member = node.get();
+        RingTier ring = member.chunks().tier();
+        List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
+        return ring.bring(ids)
+                .thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
+    }
+
+    private CompletionStage<Checked> check(Bundles.File request) {
+        Member member = node.get();
+        String path = readable(request.path());
+        return member.catalog()
+                .shown()
+                .thenCompose(picture -> member.withFiles(() -> {
+                            try (BundleFile file = BundleFile.open(path)) {
+                                Signer known = file.signerOf(signers());
+                                PackedVm vm = contents(file, request.key()).vm();
+                                return new Checked(
+                                        file.root(),
+                                        file.signer(),
+                                        known == null ? null : known.name(),
+                                        vm.vm().name(),
+                                        goesOn(vm, picture)
+                                                ? List.of()
+                                                : List.of("its memory stays unused, since no host here has "
+                                                        + vm.vm().hypervisor().label()
+                                                        + ": it boots from its disks"));
+                            }
+                        }));
+    }
+
+    private String readable(String where) {
+        return BundleFile.isOnWeb(where) ? where : Names.readable(settings, where).toString();
+    }
+
+    private List<Signer> signers() throws IOException {
+        return Signer.read(settings.data().resolve(SIGNERS));
+    }
+
+    private static BundleContents contents(BundleFile file, String key) throws IOException {
+        return file.contents(key == null ? null : BundleKey.ofHex(key));
+    }
+
+    /** Whether any host can take its memory, as far as that can be known before it is tried. */
+    private static boolean goesOn(PackedVm vm, Picture picture) {
+        return !vm.hasMemory()
+                || picture.all(Kind.HOSTS).values().stream()
+                        .anyMatch(host -> host.hypervisors().contains(vm.vm().hypervisor()));
+    }
+
+    private CompletionStage<Plan> run(Bundles.Run request, Job job) {
+        Bundles.Import source = new Bundles.Import(
+                request.path(), request.root(), request.key(), request.trustedOnly(), request.secrets(), null);
+        ObjectNode vm =
+                request.vm() instanceof ObjectNode given ? given.deepCopy() : JsonNodeFactory.instance.objectNode();
+        String wanted = vm.path("name").asText(null);
+        return taken(
+                        source,
+                        (picture, name) -> {
+                            SnapshotRoutes.requireNewNodes(picture);
+                            SnapshotRoutes.requireFree(picture, wanted == null ? name : wanted);
+                            if (vm.hasNonNull("host")) {
+                                picture.hostNamed(vm.path("host").asText());
+                            }
+                        },
+                        job)
+                .thenCompose(moment -> {
+                    String name = moment.spec().name();
+                    if (!vm.hasNonNull("name")) {
+                        vm.put("name", name);
+                    }
+                    return deployments.run(vm.put("base", name), moment, job);
+                })
+                .thenApplyAsync(
+                        plan -> forgotten(request.path(), plan), node.get().blocking());
+    }
+
+    private CompletionStage<Named> importSnapshot(Bundles.Import request, Job job) {
+        if (request.name() != null) {
+            Names.require("a snapshot", request.name());
+        }
+        return taken(
+                        request,
+                        (picture, name) ->
+                                SnapshotDesk.requireNew(picture, request.name() == null ? name : request.name()),
+                        job)
+                .thenCompose(moment -> {
+                    String name = request.name() == null ? moment.spec().name() : request.name();
+                    return node.get().catalog().change("naming snapshot " + name, picture -> {
+                        SnapshotDesk.requireNew(picture, name);
+                        return new Change<>(
+                                List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
+                                List.of(Kind.SNAPSHOTS.put(name, moment)),
+                                new Named(name));
+                    });
+                })
+                .thenApplyAsync(
+                        named -> forgotten(request.path(), named), node.get().blocking());
+    }
+
+    /** A file that was brought here for this has served. */
+    private <T> T forgotten(String path, T answer) {
+        if (!BundleFile.isOnWeb(path)) {
+uploads.forget(Path.of(path));
+}
+        return answer;
+    }
+
+    /**
+     * Brings what is in a file into the cluster; nothing names it yet.
+     *
+     * @param room refuses at once what could get no name afterwards; it is told the VM's own
+     */
+    private CompletionStage<SnapshotEntry> taken(Bundles.Import request, BiConsumer<Picture, String> room, Job job) {
+        Member member = node.get();
+        String path = readable(request.path());
+        return member.catalog()
+                .current()
+                .thenCompose(picture -> member.withFiles(() -> {
+                            try (BundleFile file = BundleFile.open(path)) {
+                                requireTrust(file, request);
+                                BundleContents contents = contents(file, request.key());
+                                PackedVm packed = contents.vm();
+                                room.accept(picture, packed.vm().name());
+                                PackedVm vm = withSecrets(
+                                        goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
+                                contents.copy(vm, member.chunks().tier(), job::progress);
+                                return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
+                            }
+                        }));
+    }
+
+    private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {
+        if (!file.root().equals(request.root())) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, file + " is another file than the one that was looked at: try again");
+        }
+        if ((settings.trustedOnly() || request.trustedOnly()) && file.signerOf(signers()) == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    file + (file.isSigned() ? " is signed by " + file.signer() + ", whom" : " is not signed, and")
+                            + " host " + settings.name() + (file.isSigned() ? " does not trust" : " takes no such file")
+                            + ": if you trust who made it, have its line stardust-public-key in "
+                            + settings.data().resolve(SIGNERS));
+        }
+    }
+
+    private static PackedVm withSecrets(PackedVm vm, Map<String, String> files) {
+        Map<String, String> given = files == null ? Map.of() : files;
+        if (!given.keySet().equals(vm.secrets())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    vm.secrets().isEmpty()
+                            ? "VM " + vm.vm().name() + " takes no secrets: leave --secret out"
+                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets())
+                                    + ": name a file of its host for each, by --secret NAME=FILE");
+        }
+        return vm.withSecrets(given);
+    }
+}

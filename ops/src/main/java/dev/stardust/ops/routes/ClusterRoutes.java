@@ -1,0 +1,114 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.HostNames;
+import dev.stardust.chunk.store.StoreStats;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Nodes.Admitted;
+import dev.stardust.ops.resource.Nodes.Cluster;
+import dev.stardust.ops.resource.Nodes.Host;
+import dev.stardust.ops.resource.Nodes.Memory;
+import dev.stardust.ops.resource.Nodes.Newcomer;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** What a member answers about the cluster and its hosts. */
+final class ClusterRoutes {
+    private final Supplier<Member> node;
+
+    ClusterRoutes(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Nodes.MEMORY, call -> memory())
+                .on(Nodes.ADMIT, call -> admit(call.body()))
+                .on(Nodes.CLUSTER, call -> cluster())
+                .on(Nodes.HOSTS, call -> hosts());
+    }
+
+    private CompletionStage<Memory> memory() {
+        return node.get()
+                .memory()
+                .thenApply(m -> new Memory(m.guestBytes(), m.hypervisorBytes(), m.workerBytes(), m.nodeBytes()));
+    }
+
+    private CompletionStage<Admitted> admit(Newcomer newcomer) {
+        String host = String.valueOf(newcomer.host());
+        String raft = String.valueOf(newcomer.raft());
+        if (!host.matches("[a-z0-9-]{1,60}") || !raft.matches("[^\\s]{1,255}:[0-9]{1,5}")) {
+            throw new ClusterException(ErrorCode.USAGE, "a node that joins must tell its host id and Raft address");
+        }
+        Member member = node.get();
+        return new HostNames(member.catalog())
+                .reserve(newcomer.name() == null ? "" : newcomer.name(), host)
+                .thenCompose(reserved -> member.registry().addPeer(host, raft))
+                .thenApply(role -> new Admitted(role.name().toLowerCase(Locale.ROOT)));
+    }
+
+    private CompletionStage<Cluster> cluster() {
+        Member member = node.get();
+        return member.catalog().shown().thenApply(picture -> {
+            StoreStats stats = member.store().stats();
+            Optional<RingSnapshot> ring =
+                    member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
+            return new Cluster(
+                    member.identity().cluster(),
+                    member.registry().leader().map(picture::hostName).orElse("none"),
+                    member.registry().leaderTerm().orElse(0),
+                    picture.hosts().size(),
+                    picture.living().size(),
+                    picture.vms().size(),
+                    picture.all(Kind.IMAGES).size(),
+                    stats.chunks(),
+                    stats.storedBytes(),
+                    ring.map(RingSnapshot::epoch).orElse(null),
+                    ring.map(RingSnapshot::replication).orElse(null));
+        });
+    }
+
+    private CompletionStage<Host[]> hosts() {
+        Member member = node.get();
+        return member.catalog().shown().thenApply(picture -> {
+            List<String> voters = member.registry().voters();
+            String leader = member.registry().leader().orElse("");
+            return HostView.of(picture).stream()
+                    .map(view -> host(member, picture, view, role(view.id(), leader, voters)))
+                    .toArray(Host[]::new);
+        });
+    }
+
+    private static String role(String host, String leader, List<String> voters) {
+        return host.equals(leader) ? "leader" : voters.contains(host) ? "voter" : "listener";
+    }
+
+    private static Host host(Member member, Picture picture, HostView view, String role) {
+        var entry = picture.hosts().get(view.id());
+        return new Host(
+                view.id(),
+                view.name(),
+                view.state().label(),
+                entry.address().host() + ":" + entry.address().httpPort(),
+                role,
+                view.vms(),
+                view.memoryMib(),
+                view.freeMib(),
+                entry.cpus(),
+                String.join(", ", view.hypervisors()),
+                switch (view.state()) {
+                    case ALIVE -> "";
+                    case STOPPED -> "its node was stopped; its VMs run on";
+                    case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
+                });
+    }
+}

@@ -1,0 +1,213 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.Valid;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.scheduler.actor.Deploy;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
+import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.SpecException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Deployments: read, looked up, given to the scheduler on the registry's leader. */
+final class DeploymentRoutes {
+    private static final String RUN_MEMORY = "128MiB";
+
+    private final Supplier<Member> node;
+    private final VmRoutes vms;
+    private final LargerDisks disks;
+
+    DeploymentRoutes(Supplier<Member> node, VmRoutes vms) {
+        this.node = node;
+        this.vms = vms;
+        disks = new LargerDisks(node);
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Deployments.VALIDATE, this::validate)
+                .on(Deployments.PLAN, this::plan)
+                .on(Deployments.DEPLOY, this::deploy)
+                .on(Vms.RUN, call -> run(call.body(), null, call.job()));
+    }
+
+    private CompletionStage<Valid> validate(Call<String> file) {
+        DeploymentSpec spec = parse(file);
+        return resolved(spec, spec.name(), "", null)
+                .thenApply(wanted -> new Valid(spec.vms().size()));
+    }
+
+    private CompletionStage<Plan> plan(Call<String> file) {
+        DeploymentSpec spec = parse(file);
+        return resolved(spec, spec.name(), "", null).thenApply(wanted -> {
+            DeploymentPlan plan = DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(file));
+            return describe(wanted.picture(), spec.name(), plan.changes());
+        });
+    }
+
+    private CompletionStage<Plan> deploy(Call<String> file) {
+        DeploymentSpec spec = parse(file);
+        return resolved(spec, spec.name(), "", null)
+                .thenCompose(wanted -> start(spec.name(), wanted, options(file), file.job()));
+    }
+
+    private static DeployOptions options(Call<String> file) {
+        return new DeployOptions(file.is("prune"), new HashSet<>(file.all("fresh-disk")));
+    }
+
+    private static Plan describe(Picture picture, String deployment, List<VmChange> changes) {
+        List<Change> all = changes.stream()
+                .map(change -> new Change(
+                        change.vm(),
+                        change.kind().label(),
+                        picture.hostName(change.host()),
+                        change.freshDisk(),
+                        change.olderImage(),
+                        change.differences()))
+                .toList();
+        return new Plan(deployment, all, null, null, null);
+    }
+
+    /**
+     * One VM, as JSON of the same fields as an entry of {@code vms}, and {@code host}.
+     *
+     * @param moment what it starts from, which has no name in the cluster; else null
+     */
+    CompletionStage<Plan> run(JsonNode request, SnapshotEntry moment, Job job) {
+        if (!request.isObject()) {
+            throw new ClusterException(ErrorCode.USAGE, "a VM is a JSON object with at least a name");
+        }
+        ObjectNode vm = request.deepCopy();
+        String host = vm.path("host").asText("");
+        vm.remove("host");
+        boolean passes = vm.path("remove").asBoolean();
+        vm.remove("remove");
+        if (!vm.has("memory") && !vm.has("base")) {
+            vm.put("memory", RUN_MEMORY);
+        }
+        ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
+        file.putArray("vms").add(vm);
+        DeploymentSpec spec = parseOne(file.toString());
+        return resolved(spec, "", host, moment)
+                .thenApply(wanted -> passes
+                        ? new Resolved(
+                                wanted.picture(),
+                                wanted.vms().stream().map(VmEntry::thatPasses).toList())
+                        : wanted)
+                .thenCompose(wanted -> start("", wanted, DeployOptions.CAREFUL, job));
+    }
+
+    private static DeploymentSpec parse(Call<String> file) {
+        return parse(file.all(ApiServer.FILE_NAME).stream().findFirst().orElse("deployment.yaml"), file.body());
+    }
+
+    /** What is wrong is told by the VM's fields alone: there is no file that anybody wrote. */
+    private static DeploymentSpec parseOne(String text) {
+        try {
+            return DeploymentSpec.parse("run.json", text);
+        } catch (SpecException e) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    e.errors().stream()
+                            .map(error -> error.path().replaceFirst("^vms\\[0]\\.?", "") + ": " + error.message())
+                            .collect(Collectors.joining("\n")));
+        }
+    }
+
+    private static DeploymentSpec parse(String fileName, String text) {
+        try {
+            return DeploymentSpec.parse(fileName, text);
+        } catch (SpecException e) {
+            throw new ClusterException(ErrorCode.USAGE, e.getMessage());
+        }
+    }
+
+    /** VMs whose names were looked up in that picture. */
+    private record Resolved(Picture picture, List<VmEntry> vms) {}
+
+    /** @param host the host that all are to be on, or empty; folders of a host are else of the one that is asked */
+    private CompletionStage<Resolved> resolved(
+            DeploymentSpec spec, String deployment, String host, SnapshotEntry moment) {
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(
+                        picture -> {
+                            String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
+                            String here = picture.hostName(member.identity().hostId());
+                            return new Resolved(
+                                    picture,
+                                    spec.vms().stream()
+                                            .map(vm -> VmEntry.of(
+                                                    vm,
+                                                    moment == null
+                                                            ? ResolvedSpec.of(vm, picture, disks)
+                                                            : moment.begin(vm),
+                                                    deployment,
+                                                    hostName.isEmpty()
+                                                                    && !vm.extras()
+                                                                            .folders()
+                                                                            .isEmpty()
+                                                            ? here
+                                                            : hostName))
+                                            .toList());
+                        },
+                        member.blocking());
+    }
+
+    /** Has VMs that are run alone started, or made anew. */
+    CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
+        return start("", new Resolved(picture, wanted), options, job);
+    }
+
+    private CompletionStage<Plan> start(String deployment, Resolved wanted, DeployOptions options, Job job) {
+        Leader leader = node.get().leader();
+        return leader.decide("deploying", replyTo -> Deploy.of(deployment, wanted.vms(), options, replyTo))
+                .thenCompose(decision -> {
+                    Plan accepted = describe(
+                            wanted.picture(), deployment, decision.decided().changes());
+                    job.partial(accepted);
+                    return leader.follow(
+                                    decision,
+                                    progress -> job.partial(new Plan(
+                                            deployment, accepted.changes(), progress.done(), progress.total(), null)))
+                            .thenCompose(done -> vms.list())
+                            .thenApply(all -> withVms(accepted, all));
+                });
+    }
+
+    /** What became of the VMs of the file. */
+    private static Plan withVms(Plan accepted, Vms.Vm[] all) {
+        Set<String> names = accepted.changes().stream().map(Change::vm).collect(Collectors.toSet());
+        return new Plan(
+                accepted.deployment(),
+                accepted.changes(),
+                null,
+                null,
+                Stream.of(all).filter(vm -> names.contains(vm.name())).toList());
+    }
+}

@@ -1,0 +1,142 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.file.Room;
+import dev.stardust.chunk.format.BadArchiveException;
+import dev.stardust.chunk.format.ExtFiles.Stamp;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Snapshots.Diff;
+import dev.stardust.ops.resource.Snapshots.FileDiff;
+import dev.stardust.ops.resource.Snapshots.PartDiff;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.image.DiskContents;
+import dev.stardust.vm.spec.Keeping;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** What has changed in a VM between two moments. */
+final class DiffRoutes {
+    private static final int MOST_FILES = 10_000;
+    private static final String MEMORY = "memory";
+
+    private final Settings settings;
+    private final Supplier<Member> node;
+
+    /** Lists of files take much of a node's memory. */
+    private final AsyncPermits oneAtATime = new AsyncPermits(1);
+
+    DiffRoutes(Settings settings, Supplier<Member> node) {
+        this.settings = settings;
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(
+                Snapshots.DIFF, call -> diff(call.word("snapshot"), call.body().with()));
+    }
+
+    private CompletionStage<Diff> diff(String snapshot, String other) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            ResolvedSpec before = SnapshotDesk.find(picture, snapshot).spec();
+            CompletionStage<ResolvedSpec> later = other != null
+                    ? CompletableFuture.completedStage(
+                            SnapshotDesk.find(picture, other).spec())
+                    : member.snapshots()
+                            .keep(picture, before.name(), new Keeping(before.linux() != null, true, 0))
+                            .thenApply(BaseSaver.Saved::spec);
+            return later.thenCompose(after ->
+                    oneAtATime.run(() -> member.withFiles(() -> compare(manifests(before), manifests(after)))));
+        });
+    }
+
+    /** By what users call the parts; volumes by their folders, which are the same in a VM's copies. */
+    private static Map<String, String> manifests(ResolvedSpec vm) {
+        Map<String, String> parts = new TreeMap<>();
+        vm.disks().forEach(disk -> parts.put("disk-" + parts.size(), disk.manifest()));
+        vm.extras().volumes().forEach(volume -> parts.put("volume at " + volume.path(), volume.content()));
+        parts.put(MEMORY, vm.memory());
+        parts.values().removeIf(Objects::isNull);
+        return parts;
+    }
+
+    private Diff compare(Map<String, String> before, Map<String, String> after) throws IOException {
+        RingTier ring = node.get().chunks().tier();
+        List<PartDiff> parts = new ArrayList<>();
+        for (String name : keysOfBoth(before, after)) {
+            if (before.containsKey(name) && after.containsKey(name)) {
+                parts.add(part(name, ChunkId.ofHex(before.get(name)), ChunkId.ofHex(after.get(name)), ring));
+            } else if (!name.equals(MEMORY)) {
+                parts.add(new PartDiff(name, 0, List.of(), List.of("only one of the two has it")));
+            }
+        }
+        return new Diff(parts);
+    }
+
+    private PartDiff part(String name, ChunkId before, ChunkId after, RingTier ring) throws IOException {
+        Manifest was = ManifestStore.read(before, ring);
+        Manifest is = ManifestStore.read(after, ring);
+        long bytes = Math.max(is.bytesOtherThan(was), was.bytesOtherThan(is));
+        Set<String> notes = new TreeSet<>();
+        List<FileDiff> files = List.of();
+        if (!name.equals(MEMORY) && !before.equals(after)) {
+            try {
+                files = changed(files(before, ring, notes), files(after, ring, notes));
+            } catch (BadArchiveException e) {
+                notes.add("its files are not compared: " + e.getMessage());
+            }
+        }
+        if (files.size() > MOST_FILES) {
+            notes.add((files.size() - MOST_FILES) + " more files have changed");
+        }
+        return new PartDiff(name, bytes, files.stream().limit(MOST_FILES).toList(), List.copyOf(notes));
+    }
+
+    private Map<String, Stamp> files(ChunkId root, RingTier ring, Set<String> notes) throws IOException {
+        try (WorkFolder work = WorkFolder.make(settings)) {
+            if (Room.missing(work.path(), ManifestStore.read(root, ring).dataBytes()) > 0) {
+                throw new DiskFullException(work.path());
+            }
+            Path disk = work.path().resolve("disk");
+            ring.copy(root, disk);
+            return DiskContents.files(disk, work.path(), notes::add);
+        }
+    }
+
+    private static List<FileDiff> changed(Map<String, Stamp> before, Map<String, Stamp> after) {
+        return keysOfBoth(before, after).stream()
+                .filter(path -> !Objects.equals(before.get(path), after.get(path)))
+                .map(path -> new FileDiff(path, size(before.get(path)), size(after.get(path))))
+                .toList();
+    }
+
+    private static Long size(Stamp file) {
+        return file == null ? null : file.sizeBytes();
+    }
+
+    private static Set<String> keysOfBoth(Map<String, ?> one, Map<String, ?> other) {
+        Set<String> keys = new TreeSet<>(one.keySet());
+        keys.addAll(other.keySet());
+        return keys;
+    }
+}

@@ -1,0 +1,310 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Guests;
+import dev.stardust.ops.resource.Guests.Copy;
+import dev.stardust.ops.resource.Guests.Input;
+import dev.stardust.ops.resource.Guests.Log;
+import dev.stardust.ops.resource.Guests.Order;
+import dev.stardust.ops.resource.Guests.Output;
+import dev.stardust.ops.resource.Guests.Part;
+import dev.stardust.ops.resource.Guests.Printed;
+import dev.stardust.ops.resource.Guests.Step;
+import dev.stardust.ops.resource.Guests.Typed;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.PlainBytes;
+import dev.stardust.vm.actor.ConsolePart;
+import dev.stardust.vm.actor.CopyOrder;
+import dev.stardust.vm.actor.CopyPart;
+import dev.stardust.vm.actor.CopyStep;
+import dev.stardust.vm.actor.GuestInput;
+import dev.stardust.vm.actor.GuestOrder;
+import dev.stardust.vm.actor.GuestPart;
+import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.LogPart;
+import dev.stardust.vm.spec.Signals;
+import java.io.ByteArrayOutputStream;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/** What is done in and with guests, wherever in the cluster they are. */
+final class GuestRoutes {
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final int MAX_KNOWN = 1_024;
+
+    /** What a message between hosts has. */
+    private static final int MAX_PART_BYTES = 64 << 10;
+
+    /** What a request or an answer has that is of bytes as they are. */
+    private static final int MAX_PLAIN_BYTES = 1 << 20;
+
+    private static final int MAX_TERMINAL = 0xffff;
+    private static final int MAX_SIGNAL = 64;
+    private static final byte[] NOTHING = {};
+
+    private final Supplier<Member> node;
+
+    /** Hosts of sessions and copies, which stay where they began; the least used ones are looked up again. */
+    private final Map<String, String> hosts = new LinkedHashMap<>(16, 0.75f, true) {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, String> eldest) {
+            return size() > MAX_KNOWN;
+        }
+    };
+
+    GuestRoutes(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Guests.LOG, call -> log(call.word("vm"), call.number("offset")))
+                .on(Guests.CONSOLE, call -> console(call.word("vm"), call.body()))
+                .on(Guests.BEGIN, call -> begin(call.word("vm"), call.body()))
+                .on(Guests.INPUT, call -> write(call.word("vm"), call.word("session"), input(call.body()), 0))
+                .on(Guests.OUTPUT, call -> read(call.word("vm"), call.word("session"), call.is(PlainBytes.TYPE)))
+                .on(Guests.SIGNAL, call -> signal(call.word("vm"), call.body().signal()))
+                .on(Guests.COPY, call -> copy(call.word("vm"), call.body()))
+                .on(Guests.STEP, call -> step(call.word("vm"), call.word("copy"), call.body()));
+    }
+
+    private CompletionStage<Log> log(String vm, long offset) {
+        return node.get()
+                .<LogPart>askHostOf(
+                        vm, TIMEOUT, "reading the log of " + vm, told -> new GuestRequest.ReadLog(vm, offset, told))
+                .thenApply(part -> {
+                    requireNone(part.error(), ErrorCode.INTERNAL);
+                    return new Log(part.data(), part.next(), part.more());
+                });
+    }
+
+    private static void requireNone(String error, ErrorCode code) {
+        if (!error.isEmpty()) {
+            throw new ClusterException(code, error);
+        }
+    }
+
+    private CompletionStage<Printed> console(String vm, Typed typed) {
+        return node.get()
+                .<ConsolePart>askHostOf(
+                        vm,
+                        TIMEOUT,
+                        "the console of " + vm,
+                        told -> new GuestRequest.AtConsole(
+                                vm,
+                                typed.session(),
+                                typed.serial(),
+                                typed.input() == null ? NOTHING : typed.input(),
+                                typed.columns(),
+                                typed.rows(),
+                                told))
+                .thenApply(part -> {
+                    requireNone(part.error(), ErrorCode.REFUSED);
+                    return new Printed(part.data(), part.taken(), part.sized(), part.ended());
+                });
+    }
+
+    private CompletionStage<Output> begin(String vm, Order order) {
+        requireTerminal(order.columns(), order.rows());
+        GuestOrder wanted = new GuestOrder(
+                order.command() == null ? List.of() : order.command(),
+                order.env() == null ? Map.of() : order.env(),
+                order.workdir(),
+                order.user(),
+                order.columns(),
+                order.rows(),
+                order.stdin(),
+                order.expected());
+        return this.<GuestPart>ask(
+                        vm,
+                        order.session(),
+                        "beginning a command in " + vm,
+                        told -> new GuestRequest.BeginInGuest(vm, order.session(), wanted, told))
+                .thenApply(part -> describe(vm, order.session(), part, 0));
+    }
+
+    /** Looks on at the command just as long as it takes to send it that. */
+    private CompletionStage<Named> signal(String vm, String text) {
+        int number = Signals.number(text)
+                .orElseThrow(
+                        () -> new ClusterException(ErrorCode.USAGE, "a signal is like TERM or 15, not '" + text + "'"));
+        String session = UUID.randomUUID().toString();
+        return begin(vm, new Order(session, null, null, null, null, 0, 0, false, false))
+                .thenCompose(begun -> begun.ended() ? CompletableFuture.completedFuture(begun) : started(vm, session))
+                .thenCompose(running -> {
+                    if (running.ended()) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT, "the command of VM " + vm + " has ended " + running.error());
+                    }
+                    return write(vm, session, input(Input.ofSignal(number)), 0);
+                })
+                .thenCompose(sent -> write(vm, session, input(Input.LEAVE), 0))
+                .thenApply(left -> new Named(vm));
+    }
+
+    private CompletionStage<Output> started(String vm, String session) {
+        return read(vm, session, false)
+                .thenCompose(part -> part.started() || part.ended()
+                        ? CompletableFuture.completedFuture(part)
+                        : started(vm, session));
+    }
+
+    private static GuestInput input(Input input) {
+        requireTerminal(input.columns(), input.rows());
+        requireWithin("signal", input.signal(), MAX_SIGNAL);
+        return new GuestInput(
+                part("input", input.input(), MAX_PLAIN_BYTES),
+                input.end(),
+                input.signal(),
+                input.columns(),
+                input.rows(),
+                input.leave());
+    }
+
+    private static void requireTerminal(int columns, int rows) {
+        requireWithin("columns", columns, MAX_TERMINAL);
+        requireWithin("rows", rows, MAX_TERMINAL);
+    }
+
+    private static void requireWithin(String field, int number, int most) {
+        if (number < 0 || number > most) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request's field '" + field + "' is from 0 to " + most + ", not " + number);
+        }
+    }
+
+    private static byte[] part(String field, byte[] bytes, int most) {
+        if (bytes != null && bytes.length > most) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request's field '" + field + "' has more than " + most + " bytes");
+        }
+        return bytes == null ? NOTHING : bytes;
+    }
+
+    private CompletionStage<GuestPart> atGuest(String vm, String session, GuestInput input) {
+        return ask(vm, session, "a command in " + vm, told -> new GuestRequest.AtGuest(vm, session, input, told));
+    }
+
+    /** Hands on input from a place on, a message's worth after the other, as long as all of it is taken. */
+    private CompletionStage<Output> write(String vm, String session, GuestInput input, int from) {
+        byte[] bytes = input.bytes();
+        int to = Math.min(bytes.length, from + MAX_PART_BYTES);
+        byte[] piece = Arrays.copyOfRange(bytes, from, to);
+        if (to == bytes.length) {
+            GuestInput last =
+                    new GuestInput(piece, input.end(), input.signal(), input.columns(), input.rows(), input.leave());
+            return atGuest(vm, session, last).thenApply(part -> describe(vm, session, part, from));
+        }
+        return atGuest(vm, session, new GuestInput(piece, false, 0, 0, 0, false))
+                .thenCompose(part -> part.ended() || part.taken() < piece.length
+                        ? CompletableFuture.completedFuture(describe(vm, session, part, from))
+                        : write(vm, session, input, to));
+    }
+
+    /** What a command wrote; if much is wanted, as long as there is more of it. */
+    private CompletionStage<Output> read(String vm, String session, boolean much) {
+        return atGuest(vm, session, null)
+                .thenCompose(part -> much && part.more()
+                        ? readOn(vm, session, part, new ByteArrayOutputStream())
+                        : CompletableFuture.completedFuture(part))
+                .thenApply(part -> describe(vm, session, part, 0));
+    }
+
+    private CompletionStage<GuestPart> readOn(String vm, String session, GuestPart part, ByteArrayOutputStream all) {
+        all.writeBytes(part.data());
+        return part.more() && all.size() <= MAX_PLAIN_BYTES - MAX_PART_BYTES
+                ? atGuest(vm, session, null).thenCompose(next -> readOn(vm, session, next, all))
+                : CompletableFuture.completedFuture(part.with(all.toByteArray()));
+    }
+
+    private Output describe(String vm, String session, GuestPart part, int taken) {
+        if (part.ended()) {
+            synchronized (hosts) {
+                hosts.remove(vm + "/" + session);
+            }
+        }
+        return new Output(
+                part.data(),
+                part.errors(),
+                taken + part.taken(),
+                part.started(),
+                part.ended(),
+                part.code(),
+                part.error());
+    }
+
+    private CompletionStage<Part> copy(String vm, Copy copy) {
+        if (!copy.path().startsWith("/") || copy.path().indexOf(0) >= 0) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "a file in a guest is named by its whole path, like /etc/hosts, not '" + copy.path() + "'");
+        }
+        CopyOrder order = new CopyOrder(
+                copy.toGuest(),
+                copy.path(),
+                copy.source() == null ? "" : copy.source(),
+                copy.size(),
+                copy.mode(),
+                copy.modifiedMs());
+        return this.<CopyPart>ask(
+                        vm,
+                        copy.copy(),
+                        "beginning a copy with " + vm,
+                        told -> new GuestRequest.BeginCopy(vm, copy.copy(), order, told))
+                .thenApply(GuestRoutes::describe);
+    }
+
+    private CompletionStage<Part> step(String vm, String copy, Step step) {
+        CopyStep.What what;
+        try {
+            what = CopyStep.What.valueOf(step.step().toUpperCase(Locale.ROOT));
+        } catch (IllegalArgumentException e) {
+            throw new ClusterException(ErrorCode.USAGE, "the request's field 'step' is put, finish, get or leave");
+        }
+        CopyStep next = new CopyStep(what, step.offset(), part("data", step.data(), MAX_PART_BYTES));
+        return this.<CopyPart>ask(vm, copy, "a copy with " + vm, told -> new GuestRequest.AtCopy(vm, copy, next, told))
+                .thenApply(GuestRoutes::describe);
+    }
+
+    private static Part describe(CopyPart part) {
+        requireNone(part.error(), ErrorCode.REFUSED);
+        return new Part(part.data(), part.offset(), part.sizeBytes(), part.mode(), part.done());
+    }
+
+    private <R> CompletionStage<R> ask(
+            String vm, String id, String what, Function<ActorRef<R>, HostActor.Command> message) {
+        Member member = node.get();
+        return hostOf(member, vm, id).thenCompose(host -> member.hostDesk().ask(host, TIMEOUT, what, message));
+    }
+
+    private CompletionStage<String> hostOf(Member member, String vm, String id) {
+        synchronized (hosts) {
+            String known = hosts.get(vm + "/" + id);
+            if (known != null) {
+                return CompletableFuture.completedFuture(known);
+            }
+        }
+        return member.catalog().current().thenApply(picture -> {
+            String host = picture.requireAlive(vm);
+            synchronized (hosts) {
+                hosts.put(vm + "/" + id, host);
+            }
+            return host;
+        });
+    }
+}

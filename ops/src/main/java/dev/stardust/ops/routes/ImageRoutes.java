@@ -1,0 +1,274 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.format.DiskFile;
+import dev.stardust.chunk.manifest.ImportResult;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.Failures;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Images.Image;
+import dev.stardust.ops.resource.Images.Imported;
+import dev.stardust.ops.resource.Images.Inspected;
+import dev.stardust.ops.resource.Images.Step;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.ImageOrigin;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.image.BootPlan;
+import dev.stardust.vm.image.BootRequest;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+
+/** What a member answers about images. */
+final class ImageRoutes {
+    private final Settings settings;
+    private final UploadFolder uploads;
+    private final Supplier<Member> node;
+
+    ImageRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node) {
+        this.settings = settings;
+        this.uploads = uploads;
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Images.LIST, call -> list(call.is("unused")))
+                .on(Images.INSPECT, call -> inspect(call.word("image")))
+                .on(Images.TAG, call -> tag(call.word("image"), call.body().name(), call.is("force")))
+                .on(Images.IMPORT, call -> importImage(call.body(), call.job()))
+                .on(Images.REMOVE, call -> remove(call.word("image"), call.is("unused")));
+    }
+
+    private CompletionStage<Image[]> list(boolean unused) {
+        return node.get().catalog().shown().thenApply(picture -> {
+            ImageUse use = unused ? ImageUse.of(picture) : null;
+            return picture.all(Kind.IMAGES).entrySet().stream()
+                    .filter(image -> use == null || use.isFree(image.getValue()))
+                    .map(image -> describe(image.getKey(), image.getValue()))
+                    .toArray(Image[]::new);
+        });
+    }
+
+    private CompletionStage<Inspected> inspect(String name) {
+        return node.get().catalog().shown().thenApply(picture -> {
+            ImageEntry image = find(picture, name);
+            ImageOrigin origin = image.origin() == null ? new ImageOrigin(null, null, null, null) : image.origin();
+            ImageUse use = ImageUse.of(picture);
+            return new Inspected(
+                    describe(name, image),
+                    origin.source(),
+                    origin.made(),
+                    origin.steps().stream()
+                            .map(step -> new Step(step.made(), step.by(), step.comment()))
+                            .toList(),
+                    sharing(picture, name, image),
+                    use.vms(image),
+                    use.bases(image));
+        });
+    }
+
+    static ImageEntry find(Picture picture, String name) {
+        return picture.find(Kind.IMAGES, name).orElseThrow(() -> picture.missing(Kind.IMAGES, "image", name));
+    }
+
+    /** The other names of the same disk. */
+    private static List<String> sharing(Picture picture, String name, ImageEntry image) {
+        return picture.all(Kind.IMAGES).entrySet().stream()
+                .filter(other -> !other.getKey().equals(name)
+                        && other.getValue().manifest().equals(image.manifest()))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** Gives an image one more name. */
+    private CompletionStage<Named> tag(String old, String name, boolean force) {
+        Names.require("an image", name);
+        return node.get().catalog().change("naming image " + name, picture -> {
+            ImageEntry image = find(picture, old);
+            ImageEntry there = picture.all(Kind.IMAGES).get(name);
+            if (there != null && !there.manifest().equals(image.manifest()) && !force) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "there is another image " + name + " already: with --force its name goes to " + old);
+            }
+            List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, old)));
+            return naming(picture, name, image, when, new Named(name));
+        });
+    }
+
+    private CompletionStage<Named> remove(String name, boolean unused) {
+        return forget(node.get(), Kind.IMAGES, "image", name, (picture, image) -> {
+            if (unused && !ImageUse.of(picture).isFree(image)) {
+                throw new ClusterException(ErrorCode.CONFLICT, "image " + name + " has come to be used meanwhile");
+            }
+            // What is read first of a disk is the same by all its names.
+            return sharing(picture, name, image).isEmpty()
+                    ? List.of(Kind.FIRST_READS.delete(image.manifest()))
+                    : List.of();
+        });
+    }
+
+    /** What was made of it rests on what it is, not on its name. */
+    static <T> CompletionStage<Named> forget(
+            Member member, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
+        return member.catalog().change("removing " + what + " " + name, picture -> {
+            T there = picture.find(kind, name).orElseThrow(() -> picture.missing(kind, what, name));
+            List<Op> ops = new ArrayList<>(with.apply(picture, there));
+            ops.add(kind.delete(name));
+            return new Change<>(List.of(picture.unchanged(kind, name)), ops, new Named(name));
+        });
+    }
+
+    private static Image describe(String name, ImageEntry image) {
+        return new Image(name, image.manifest(), image.sizeBytes(), image.sha256(), tree(image.boot()));
+    }
+
+    private static JsonNode tree(ImageBoot boot) {
+        return boot == null ? null : Json.tree(boot);
+    }
+
+    /** What an import has put into the ring. */
+    record Stored(ImportResult disk, ImageBoot boot, List<String> notes, ImageOrigin origin) {
+        /** The same, from a registry. */
+        Stored of(String reference, String digest) {
+            return new Stored(disk, boot, notes, new ImageOrigin(reference, origin.made(), origin.steps(), digest));
+        }
+    }
+
+    /** Imports an image: first all its files go into the ring, then one transaction names them. */
+    private CompletionStage<Imported> importImage(Images.Import request, Job job) {
+        Names.require("an image", request.name());
+        Path file = Names.readable(settings, request.path());
+        BootRequest boot = request.boot() == null ? BootRequest.AUTO : BootRequest.of(request.boot());
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(
+                        picture -> {
+                            requireFree(picture, request.name(), null);
+                            return store(new RingFiles(member), file, file.toString(), boot, picture, job);
+                        },
+                        member.blocking())
+                .thenCompose(stored -> enter(request.name(), stored))
+                .thenApplyAsync(
+                        imported -> {
+                            uploads.forget(file);
+                            return imported;
+                        },
+                        member.blocking());
+    }
+
+    /**
+     * Puts an image into the ring; nothing names it yet.
+     *
+     * @param known what users know the file by
+     */
+    Stored store(RingFiles ring, Path file, String known, BootRequest boot, Picture picture, Job job) {
+        if (boot.kernel() != null) {
+            KernelRoutes.require(picture, boot.kernel());
+        }
+        Path temporary = Member.temporary(settings);
+        try (WorkFolder work = WorkFolder.make(settings);
+                DiskFile given = DiskFile.open(file, known, temporary);
+                DiskFile data = given.forGuests(temporary)) {
+            BootPlan plan = BootPlan.of(boot, data, picture.kernels(), work.path());
+            ImportResult disk = ring.put(data, job::progress);
+            ImageBoot starts = plan.own() == null ? plan.boot() : own(ring, plan);
+            ImageOrigin origin = new ImageOrigin(
+                    Names.printable(file.getFileName().toString()),
+                    Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
+                    data.steps(),
+                    null);
+            List<String> notes = new ArrayList<>(plan.notes());
+            if (data != given) {
+                notes.add("it was laid out for sectors of 4096 bytes, and has a second partition table for the 512 that"
+                        + " guests have");
+            }
+            return new Stored(disk, starts, notes, origin);
+        } catch (IOException e) {
+            if (Failures.diskFull(e)) {
+                throw new UncheckedIOException("import of " + known + " failed: " + e.getMessage(), e);
+            }
+            throw new ClusterException(ErrorCode.REFUSED, e.getMessage() == null ? e.toString() : e.getMessage());
+        }
+    }
+
+    private static ImageBoot own(RingFiles ring, BootPlan plan) throws IOException {
+        ImageBoot boot = plan.boot();
+        ImageBoot.Own own = new ImageBoot.Own(
+                plan.own().version(),
+                ring.put(plan.own().file(), Progress.NONE),
+                ring.put(plan.initrd(), Progress.NONE));
+        return new ImageBoot(null, own, boot.root(), boot.rootType(), boot.init(), boot.args(), boot.workload());
+    }
+
+    /** Names what was stored. */
+    CompletionStage<Imported> enter(String name, Stored stored) {
+        ImportResult disk = stored.disk();
+        ImageEntry image =
+                new ImageEntry(disk.root().hex(), disk.sizeBytes(), disk.sha256(), stored.boot(), stored.origin());
+        return node.get().catalog().change("naming image " + name, picture -> {
+            requireFree(picture, name, stored.origin().reference());
+            return naming(picture, name, image, new ArrayList<>(), describe(stored));
+        });
+    }
+
+    private static <T> Change<T> naming(Picture picture, String name, ImageEntry image, List<Compare> when, T answer) {
+        when.add(picture.unchanged(Kind.IMAGES, name));
+        List<Op> then = new ArrayList<>(List.of(Kind.IMAGES.put(name, image)));
+        String kernel = image.boot() == null ? null : image.boot().kernel();
+        if (kernel != null) {
+            KernelRoutes.require(picture, kernel);
+            // Written again, so that whoever is about to remove it sees that it changed.
+            when.add(picture.unchanged(Kind.KERNELS, kernel));
+            then.add(Kind.KERNELS.put(kernel, picture.kernels().byName().get(kernel)));
+        }
+        return new Change<>(when, then, answer);
+    }
+
+    /** @param reference name in a registry of what is to have it, or null: what came from there gives way */
+    static void requireFree(Picture picture, String name, String reference) {
+        ImageEntry there = picture.find(Kind.IMAGES, name).orElse(null);
+        if (there != null && (reference == null || !reference.equals(there.reference()))) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "there is an image " + name + " already"
+                            + (there.reference() == null ? "" : ", of " + there.reference())
+                            + ": give this one another name, by --name of 'stardust image import' or 'image pull'");
+        }
+    }
+
+    private static Imported describe(Stored stored) {
+        ImportResult disk = stored.disk();
+        return new Imported(
+                disk.root().hex(),
+                disk.sizeBytes(),
+                disk.sha256(),
+                disk.chunks(),
+                disk.newChunks(),
+                disk.storedBytes(),
+                tree(stored.boot()),
+                stored.notes());
+    }
+}

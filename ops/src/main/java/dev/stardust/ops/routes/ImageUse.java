@@ -1,0 +1,59 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Who uses which images: VMs, those of deployments too, bases and snapshots. An image is used where its manifest is named, whatever that is for: a disk, a
+ * CD, a device of another kind.
+ */
+final class ImageUse {
+    private static final Pattern MANIFEST = Pattern.compile("\"([0-9a-f]{64})\"");
+
+    private final Map<String, Set<String>> vms;
+    private final Map<String, Set<String>> bases;
+
+    private ImageUse(Map<String, Set<String>> vms, Map<String, Set<String>> bases) {
+        this.vms = vms;
+        this.bases = bases;
+    }
+
+    static ImageUse of(Picture picture) {
+        Map<String, Set<String>> saved = users(picture, Kind.BASES);
+        users(picture, Kind.SNAPSHOTS).forEach((image, names) -> saved.computeIfAbsent(image, none -> new TreeSet<>())
+                .addAll(names));
+        return new ImageUse(users(picture, Kind.VMS), saved);
+    }
+
+    private static <T> Map<String, Set<String>> users(Picture picture, Kind<T> kind) {
+        Map<String, Set<String>> users = new HashMap<>();
+        picture.all(kind).forEach((name, value) -> {
+            Matcher manifests = MANIFEST.matcher(kind.write(value));
+            while (manifests.find()) {
+                users.computeIfAbsent(manifests.group(1), none -> new TreeSet<>())
+                        .add(name);
+            }
+        });
+        return users;
+    }
+
+    List<String> vms(ImageEntry image) {
+        return List.copyOf(vms.getOrDefault(image.manifest(), Set.of()));
+    }
+
+    List<String> bases(ImageEntry image) {
+        return List.copyOf(bases.getOrDefault(image.manifest(), Set.of()));
+    }
+
+    boolean isFree(ImageEntry image) {
+        return !vms.containsKey(image.manifest()) && !bases.containsKey(image.manifest());
+    }
+}

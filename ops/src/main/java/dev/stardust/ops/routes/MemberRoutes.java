@@ -1,0 +1,34 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.api.Routes;
+import java.util.function.Supplier;
+
+/** All that a member of a cluster answers. */
+public final class MemberRoutes {
+    private MemberRoutes() {}
+
+    /** Adds them; {@code node} refuses in words while the node is in no cluster. */
+    public static void addTo(Routes routes, Settings settings, Supplier<Member> node) {
+        new ClusterRoutes(node).addTo(routes);
+        UploadFolder uploads = new UploadFolder(settings.data().resolve("uploads"));
+        new UploadRoutes(uploads, node).addTo(routes);
+        ImageRoutes images = new ImageRoutes(settings, uploads, node);
+        images.addTo(routes);
+        new RegistryRoutes(settings, uploads, node, images).addTo(routes);
+        new KernelRoutes(settings, uploads, node).addTo(routes);
+        new BaseRoutes(node).addTo(routes);
+        new VolumeRoutes(node).addTo(routes);
+        VmRoutes vms = new VmRoutes(node);
+        vms.addTo(routes);
+        DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
+        deployments.addTo(routes);
+        new SnapshotRoutes(node, deployments).addTo(routes);
+        new DiffRoutes(settings, node).addTo(routes);
+        new VolumeContentRoutes(settings, uploads, node).addTo(routes);
+        new BundleRoutes(settings, uploads, node, deployments).addTo(routes);
+        new MigrationRoutes(node).addTo(routes);
+        new GuestRoutes(node).addTo(routes);
+    }
+}

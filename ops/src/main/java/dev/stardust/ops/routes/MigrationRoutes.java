@@ -1,0 +1,145 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Effect;
+import dev.stardust.migration.core.RoundStats;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Vms.Migration;
+import dev.stardust.ops.resource.Vms.Round;
+import dev.stardust.scheduler.actor.Move;
+import dev.stardust.vm.catalog.Placement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** VMs that move to other hosts while they run. */
+final class MigrationRoutes {
+    private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+    private static final int UNANSWERED_LIMIT = 300;
+
+    private final Supplier<Member> node;
+
+    MigrationRoutes(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), call.job()));
+    }
+
+    private CompletionStage<Migration> migrate(String vm, String toHost, Job job) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            Placement place = picture.placed(vm);
+            String target = picture.hostNamed(toHost);
+            picture.vms().get(vm).spec().requireMovable();
+            picture.requireAlive(vm);
+            if (target.equals(place.host())) {
+                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is on " + toHost + " already");
+            }
+            Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
+            return member.leader()
+                    .decide("booking room on " + toHost, replyTo -> new Move(attempt, replyTo))
+                    .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0));
+        });
+    }
+
+    /** Looks on at one migration. */
+    private record Following(Member member, Attempt attempt, String toName, Job job) {
+        /** Asks the source again and again; a source that is away for a while does not end the migration. */
+        private CompletionStage<Migration> look(int unanswered) {
+            return member.hosts()
+                    .<Migrations.Command, MigrationProgress>ask(
+                            attempt.source(),
+                            Migrations.NAME,
+                            LOOK_TIMEOUT,
+                            "asking how far the migration is",
+                            told -> new Migrations.GetProgress(attempt.id(), told))
+                    .handle((progress, failure) -> {
+                        if (failure == null && progress.known()) {
+                            return told(progress);
+                        }
+                        if (unanswered > UNANSWERED_LIMIT) {
+                            throw new ClusterException(
+                                    ErrorCode.TIMEOUT,
+                                    "the source " + attempt.source() + " does not answer; 'stardust inspect "
+                                            + attempt.vm() + "' tells where the VM is once it does");
+                        }
+                        return failure == null
+                                ? outcomeFromRegistry(unanswered)
+                                : Hosts.later(LOOK_EVERY, () -> look(unanswered + 1));
+                    })
+                    .thenCompose(stage -> stage);
+        }
+
+        private CompletionStage<Migration> told(MigrationProgress progress) {
+            Migration soFar = describe(progress);
+            job.partial(soFar);
+            if (!progress.ended()) {
+                return Hosts.later(LOOK_EVERY, () -> look(0));
+            }
+            if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
+                throw new ClusterException(
+                        progress.outcome().equals(Effect.Outcome.LOST.name()) ? ErrorCode.INTERNAL : ErrorCode.REFUSED,
+                        "VM " + attempt.vm() + " was not moved (" + progress.outcome() + "): " + progress.detail());
+            }
+            return CompletableFuture.completedFuture(soFar);
+        }
+
+        /** The source was restarted and has forgotten its progress: the registry knows what became of the attempt. */
+        private CompletionStage<Migration> outcomeFromRegistry(int unanswered) {
+            return member.catalog().current().thenCompose(picture -> {
+                if (new Placement(attempt.target(), attempt.epoch() + 1)
+                        .equals(picture.placements().get(attempt.vm()))) {
+                    return CompletableFuture.completedFuture(
+                            describe(new MigrationProgress(true, "DONE", "", "MOVED", List.of(), false, 0, 0)));
+                }
+                if (unanswered > UNANSWERED_LIMIT / 10) {
+                    throw new ClusterException(
+                            ErrorCode.REFUSED,
+                            "VM " + attempt.vm() + " was not moved: its host was restarted meanwhile");
+                }
+                return Hosts.later(LOOK_EVERY, () -> look(unanswered + 1));
+            });
+        }
+
+        private Migration describe(MigrationProgress progress) {
+            List<Round> rounds = new ArrayList<>();
+            for (int i = 0; i < progress.rounds().size(); i++) {
+                RoundStats r = progress.rounds().get(i);
+                rounds.add(new Round(
+                        r.round(),
+                        progress.last() && i == progress.rounds().size() - 1,
+                        r.sentPages(),
+                        r.wireBytes(),
+                        r.zeroPages(),
+                        r.basePages(),
+                        r.samePages(),
+                        r.unchangedPages(),
+                        r.diskBlocks(),
+                        r.micros() / 1000));
+            }
+            return new Migration(
+                    attempt.vm(),
+                    toName,
+                    progress.phase(),
+                    progress.totalMs(),
+                    progress.pausedUs(),
+                    rounds,
+                    rounds.stream().mapToLong(Round::bytes).sum());
+        }
+    }
+}

@@ -1,0 +1,303 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.oci.ImageArchive;
+import dev.stardust.chunk.oci.ImagePush;
+import dev.stardust.chunk.oci.LayerCache;
+import dev.stardust.chunk.oci.Login;
+import dev.stardust.chunk.oci.Reference;
+import dev.stardust.chunk.oci.Registries;
+import dev.stardust.chunk.oci.RemoteImage;
+import dev.stardust.chunk.oci.Source;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Failures;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Images.Archive;
+import dev.stardust.ops.resource.Images.Imported;
+import dev.stardust.ops.resource.Images.Pushed;
+import dev.stardust.ops.resource.Images.Sought;
+import dev.stardust.ops.resource.Uploads;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.spec.EditDistance;
+import dev.stardust.vm.spec.Workload;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.function.Supplier;
+
+/** What a member answers about images in registries. Logins live as long as the request that brought them. */
+final class RegistryRoutes {
+    private static final int AT_ONCE = 4;
+
+    private final Settings settings;
+    private final UploadFolder uploads;
+    private final Supplier<Member> node;
+    private final ImageRoutes images;
+    private final LayerCache layers;
+
+    /** Of their own: a slow registry is not to hold up what VMs wait for. */
+    private final ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE, work -> {
+        Thread thread = new Thread(work, "registries");
+        thread.setDaemon(true);
+        return thread;
+    });
+
+    RegistryRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node, ImageRoutes images) {
+        this.settings = settings;
+        this.uploads = uploads;
+        this.node = node;
+        this.images = images;
+        layers = new LayerCache(settings.data().resolve("layers"));
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Images.SEEK, call -> {
+                    String name = call.all("name").stream().findFirst().orElse("");
+                    return node.get().catalog().shown().thenApply(picture -> seek(picture, name, call.is("remote")));
+                })
+                .on(Images.PULL, call -> pull(call.body(), call.job()))
+                .on(Images.PUSH, call -> push(call.word("image"), call.body()))
+                .on(Images.ARCHIVE, call -> archive(call.word("image")));
+    }
+
+    private Sought seek(Picture picture, String name, boolean remote) {
+        Map<String, ImageEntry> all = picture.all(Kind.IMAGES);
+        ImageEntry local = remote ? null : all.get(name);
+        if (local != null && local.reference() == null) {
+            return new Sought(name, null, name, List.of(), true, "");
+        }
+        Registries registries = settings.registries();
+        Reference reference = registries.reference(local == null ? name : local.reference());
+        String here = all.entrySet().stream()
+                .filter(image -> isOf(image.getValue(), reference))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
+        return new Sought(
+                local == null ? here : name,
+                reference.toString(),
+                reference.imageName(),
+                registries.sources(reference, false).stream()
+                        .map(Source::toString)
+                        .toList(),
+                local != null || registries.tell(name),
+                EditDistance.hint(reference.imageName(), all.keySet()));
+    }
+
+    private static boolean isOf(ImageEntry image, Reference reference) {
+        return reference.toString().equals(image.reference());
+    }
+
+    private CompletionStage<Imported> pull(Images.Pull request, Job job) {
+        Reference reference = settings.registries().reference(request.reference());
+        String name = request.name() == null ? reference.imageName() : request.name();
+        Names.require("an image", name);
+        List<Source> sources = settings.registries().sources(reference, request.plainHttp());
+        BootRequest boot = request.boot() == null ? null : BootRequest.of(request.boot());
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenComposeAsync(
+                        picture -> {
+                            ImageRoutes.requireFree(picture, name, reference.toString());
+                            try (WorkFolder work = WorkFolder.make(settings)) {
+                                Path layout = Files.createDirectory(work.path().resolve("layout"));
+                                RemoteImage image =
+                                        RemoteImage.find(reference, sources, logins(request.logins()), layout);
+                                return pull(member, picture, name, reference, image, layout, boot, job);
+                            } catch (IOException e) {
+                                throw failure("pulling " + reference, e);
+                            }
+                        },
+                        threads);
+    }
+
+    /** Fetches it unless it is what is here; {@code boot} is null if nothing is said of how it starts. */
+    private CompletionStage<Imported> pull(
+            Member member,
+            Picture picture,
+            String name,
+            Reference reference,
+            RemoteImage image,
+            Path layout,
+            BootRequest boot,
+            Job job)
+            throws IOException {
+        ImageEntry there = picture.find(Kind.IMAGES, name).orElse(null);
+        if (there != null
+                && isOf(there, reference)
+                && image.digest().equals(there.origin().digest())
+                && boot == null) {
+            return CompletableFuture.completedFuture(unchanged(there, reference));
+        }
+        ImageRoutes.Stored stored;
+        try {
+            image.fetch(layers, job::progress);
+            BootRequest starts = boot == null ? BootRequest.AUTO : boot;
+            stored = images.store(new RingFiles(member), layout, reference.toString(), starts, picture, job);
+        } finally {
+            layers.trim();
+        }
+        return images.enter(name, stored.of(reference.toString(), image.digest()));
+    }
+
+    private static Imported unchanged(ImageEntry there, Reference reference) {
+        return new Imported(
+                there.manifest(),
+                there.sizeBytes(),
+                there.sha256(),
+                0,
+                0,
+                0,
+                there.boot() == null ? null : Json.tree(there.boot()),
+                List.of("it is here as " + reference + " still is: nothing was fetched"));
+    }
+
+    private static Map<String, Login> logins(Map<String, Images.Login> given) {
+        Map<String, Login> logins = new LinkedHashMap<>();
+        if (given != null) {
+            given.forEach((source, login) ->
+                    logins.put(source, new Login(login.user(), login.password(), login.identityToken())));
+        }
+        return logins;
+    }
+
+    private CompletionStage<Pushed> push(String name, Images.Push request) {
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(picture -> push(member, name, ImageRoutes.find(picture, name), request), threads);
+    }
+
+    private Pushed push(Member member, String name, ImageEntry image, Images.Push request) {
+        if (request.target() == null && image.reference() == null) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, name + " came from no registry: say where it is to go, as HOST/NAME:TAG");
+        }
+        Reference target =
+                settings.registries().reference(request.target() == null ? image.reference() : request.target());
+        if (target.tag() == null) {
+            throw new ClusterException(ErrorCode.USAGE, "an image is pushed to a tag, not to a digest: " + target);
+        }
+        requireFiles(name, image);
+        Source home = settings.registries().home(target, request.plainHttp());
+        try (WorkFolder work = WorkFolder.make(settings)) {
+            Path disk = work.path().resolve("disk.raw");
+            member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
+            ImagePush.Pushed pushed = new ImagePush(disk, run(image.boot()), work.path())
+                    .to(home, target.tag(), logins(request.logins()).get(home.toString()));
+            return new Pushed(target.toString(), pushed.digest(), pushed.sentBytes());
+        } catch (IOException e) {
+            throw failure("pushing " + name, e);
+        }
+    }
+
+    private static void requireFiles(String name, ImageEntry image) {
+        if (image.boot() == null
+                || !ImageBoot.WHOLE_DISK.equals(image.boot().root())
+                || !image.boot().rootType().startsWith("ext")) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    name + " is no image of a container: only one whose root is an ext4 that fills its disk can be"
+                            + " pushed or saved");
+        }
+    }
+
+    private CompletionStage<Archive> archive(String name) {
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(picture -> archive(member, name, ImageRoutes.find(picture, name)), threads);
+    }
+
+    private Archive archive(Member member, String name, ImageEntry image) {
+        requireFiles(name, image);
+        try (WorkFolder work = WorkFolder.make(settings)) {
+            Path disk = work.path().resolve("disk.raw");
+            member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
+            Uploads.State file = uploads.begin(
+                    new Uploads.File(name + ".tar", null, UUID.randomUUID().toString(), null, 0));
+            Path target = Path.of(file.path());
+            try {
+                ImageArchive.write(disk, run(image.boot()), savedName(name, image), work.path(), target);
+                return new Archive(file.upload(), Files.size(target));
+            } catch (IOException | RuntimeException e) {
+                uploads.forget(target);
+                throw e;
+            }
+        } catch (IOException e) {
+            throw failure("saving " + name, e);
+        }
+    }
+
+    /** Where it came from, unless it was given another name since. */
+    private String savedName(String name, ImageEntry image) {
+        if (image.reference() != null) {
+            Reference reference = settings.registries().reference(image.reference());
+            if (reference.tag() != null && reference.imageName().equals(name)) {
+                return reference.toString();
+            }
+        }
+        return name + ":latest";
+    }
+
+    /** What a registry or an image did that cannot be is no fault of the node. */
+    private static RuntimeException failure(String what, IOException e) {
+        String text = what + " failed: " + e.getMessage();
+        return Failures.diskFull(e)
+                ? new UncheckedIOException(text, e)
+                : new ClusterException(ErrorCode.REFUSED, text, e);
+    }
+
+    /** As the part {@code config} of an image's configuration has it. */
+    private static ObjectNode run(ImageBoot boot) {
+        ObjectNode run = Api.JSON.createObjectNode();
+        Workload workload = boot.workload() == null ? Workload.OF_IMAGE : boot.workload();
+        List<String> command = workload.command();
+        int entrypoint = workload.entrypoint() == null ? 0 : Math.min(workload.entrypoint(), command.size());
+        put(run, "Entrypoint", command.subList(0, entrypoint));
+        put(run, "Cmd", command.subList(entrypoint, command.size()));
+        if (!workload.variables().isEmpty()) {
+            ArrayNode variables = run.putArray("Env");
+            workload.variables().forEach((key, value) -> variables.add(key + "=" + value));
+        }
+        if (workload.folder() != null) {
+            run.put("WorkingDir", workload.folder());
+        }
+        if (workload.user() != null) {
+            run.put("User", workload.user());
+        }
+        if (workload.guest().stopSignal() != null) {
+            run.put("StopSignal", workload.guest().stopSignal().toString());
+        }
+        return run;
+    }
+
+    private static void put(ObjectNode run, String field, List<String> words) {
+        if (!words.isEmpty()) {
+            words.forEach(run.putArray(field)::add);
+        }
+    }
+}

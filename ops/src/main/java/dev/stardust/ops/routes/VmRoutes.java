@@ -1,0 +1,279 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.machine.DeviceReport;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Vms.Ballooned;
+import dev.stardust.ops.resource.Vms.Details;
+import dev.stardust.ops.resource.Vms.Device;
+import dev.stardust.ops.resource.Vms.Made;
+import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.vm.actor.DeviceReports;
+import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.MemorySize;
+import dev.stardust.vm.spec.Workload;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** VMs, wherever in the cluster they are. */
+final class VmRoutes {
+    private static final Duration QUICK = Duration.ofSeconds(10);
+    private static final Duration ACT_TIMEOUT = Duration.ofSeconds(60);
+
+    private final Supplier<Member> node;
+
+    VmRoutes(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Vms.LIST, call -> list())
+                .on(Vms.GET, call -> get(call.word("vm")))
+                .on(Vms.REMOVE, call -> remove(call.word("vm"), call.is("force")))
+                .on(Vms.DEVICES, call -> devices(call.word("vm")))
+                .on(Vms.START, call -> act(call.word("vm"), HostActor.Verb.START))
+                .on(Vms.STOP, call -> act(call.word("vm"), HostActor.Verb.STOP))
+                .on(Vms.SHUT_DOWN, call -> act(call.word("vm"), HostActor.Verb.SHUT_DOWN, patienceS(call)))
+                .on(Vms.POWER_BUTTON, call -> act(call.word("vm"), HostActor.Verb.POWER_BUTTON))
+                .on(Vms.BALLOON, call -> setBalloon(call.word("vm"), call.body().target()));
+    }
+
+    /** What a living host says; null if it does not answer in time. */
+    private CompletionStage<Map<String, VmView>> look(Member member, String host) {
+        return member.hostDesk().look(host).exceptionally(failure -> null);
+    }
+
+    CompletionStage<Vm[]> list() {
+        Member member = node.get();
+        return member.catalog().shown().thenCompose(picture -> {
+            Map<String, CompletableFuture<Map<String, VmView>>> asked = new HashMap<>();
+            picture.living().forEach(host -> asked.put(host, look(member, host).toCompletableFuture()));
+            return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
+                    .thenApply(done -> picture.vms().keySet().stream()
+                            .map(vm -> {
+                                var told = asked.get(hostOf(picture, vm));
+                                return describe(member, picture, vm, told == null ? null : told.join());
+                            })
+                            .toArray(Vm[]::new));
+        });
+    }
+
+    private static String hostOf(Picture picture, String vm) {
+        Placement placement = picture.placements().get(vm);
+        return placement == null ? "" : placement.host();
+    }
+
+    private CompletionStage<Details> get(String vm) {
+        Member member = node.get();
+        return member.catalog().shown().thenCompose(picture -> {
+            String host = picture.placed(vm).host();
+            CompletionStage<Map<String, VmView>> told =
+                    picture.living().contains(host) ? look(member, host) : CompletableFuture.completedFuture(null);
+            return told.thenApply(views -> {
+                Vm described = describe(member, picture, vm, views);
+                return new Details(
+                        described, made(picture, picture.vms().get(vm).spec(), described.hypervisor()));
+            });
+        });
+    }
+
+    /** What it starts, in words. */
+    private static String kernel(Picture picture, ResolvedSpec spec) {
+        if (spec.linux() == null) {
+            return spec.boot().kernel() == null
+                    ? "built-in test guest"
+                    : spec.boot().kernel();
+        }
+        String manifest = spec.linux().kernel().manifest();
+        return picture.kernels().byName().entrySet().stream()
+                .filter(kernel -> kernel.getValue().image().manifest().equals(manifest))
+                .map(kernel -> kernel.getKey() + " (Linux " + kernel.getValue().version() + ")")
+                .findFirst()
+                .orElse("the Linux of its image");
+    }
+
+    private static String image(Picture picture, String manifest) {
+        return picture.all(Kind.IMAGES).entrySet().stream()
+                .filter(image -> image.getValue().manifest().equals(manifest))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * What one is made of.
+     *
+     * @param hypervisor what runs it, or null while nothing does
+     */
+    static Made made(Picture picture, ResolvedSpec spec, String hypervisor) {
+        Workload workload = spec.workload();
+        return new Made(
+                kernel(picture, spec),
+                spec.boot().initrd() == null ? "" : spec.boot().initrd(),
+                spec.boot().args(),
+                workload == null ? null : String.join(" ", workload.command()),
+                workload == null ? null : workload.terminal(),
+                workload == null ? null : workload.input(),
+                workload == null ? null : workload.guest().patienceS(),
+                spec.cpus().count(),
+                spec.cpus().template().name(),
+                spec.base() == null ? "" : spec.base(),
+                spec.disks().stream()
+                        .map(disk -> new Vms.Disk(image(picture, disk.origin()), disk.origin(), disk.readOnly()))
+                        .toList(),
+                mounts(spec.extras()),
+                ports(spec, hypervisor));
+    }
+
+    /** Where no address was asked for, QEMU takes loopback alone and our own networks all addresses. */
+    private static List<Vms.Port> ports(ResolvedSpec spec, String hypervisor) {
+        String usual = hypervisor == null ? null : hypervisor.startsWith("qemu") ? "127.0.0.1" : "0.0.0.0";
+        return spec.networks().stream()
+                .flatMap(network -> network.ports().stream())
+                .map(port -> new Vms.Port(
+                        port.address() == null ? usual : port.address(),
+                        port.hostPort(),
+                        port.guestPort(),
+                        port.transport()))
+                .toList();
+    }
+
+    private static List<Vms.Mount> mounts(Extras extras) {
+        Stream<Vms.Mount> volumes = extras.volumes().stream()
+                .map(volume -> new Vms.Mount(volume.name(), null, volume.path(), volume.readOnly()));
+        Stream<Vms.Mount> folders = extras.folders().stream()
+                .map(folder -> new Vms.Mount(null, folder.folder(), folder.path(), folder.readOnly()));
+        return Stream.concat(volumes, folders).toList();
+    }
+
+    /**
+     * A VM as it is shown.
+     *
+     * @param told what its host says of its VMs, null if that says nothing
+     */
+    private static Vm describe(Member member, Picture picture, String name, Map<String, VmView> told) {
+        String host = hostOf(picture, name);
+        VmView view = told == null ? null : told.get(name);
+        Placement placement = picture.placements().get(name);
+        boolean known = view != null;
+        return new Vm(
+                name,
+                known ? (view.sinceMs() == 0 ? 0 : System.currentTimeMillis() - view.sinceMs()) : null,
+                known ? view.worker() : null,
+                known ? view.workerPid() : null,
+                known ? view.hypervisor() : null,
+                known ? view.guest().ready() : null,
+                known ? view.guest().health() : null,
+                known ? view.exitCode() : null,
+                known ? view.state() : picture.stateOf(host) == HostState.DEAD ? "lost" : "unknown",
+                known ? view.reason() : silence(member, picture, host, told != null),
+                picture.hostName(host),
+                host,
+                placement == null ? 0 : placement.epoch(),
+                picture.vms().get(name).spec().memoryMib(),
+                picture.vms().get(name).deployment(),
+                picture.vms().get(name).labels());
+    }
+
+    /** Why a host says nothing of a VM. */
+    private static String silence(Member member, Picture picture, String host, boolean answers) {
+        String name = picture.hostName(host);
+        return switch (picture.stateOf(host)) {
+            case STOPPED -> "the node on host " + name + " was stopped; its VMs run on";
+            case DEAD ->
+                "host " + name + " is dead: "
+                        + member.whyLost(host)
+                                .map(why -> "its lease was " + why)
+                                .orElse("its lease ended");
+            case ALIVE -> answers ? "its host is taking stock" : "host " + name + " does not answer";
+        };
+    }
+
+    private CompletionStage<Device[]> devices(String vm) {
+        return node.get()
+                .<DeviceReports>askHostOf(
+                        vm, QUICK, "looking at the devices of " + vm, told -> new GuestRequest.LookAtDevices(vm, told))
+                .thenApply(reports -> {
+                    if (!reports.error().isEmpty()) {
+                        throw new ClusterException(ErrorCode.REFUSED, reports.error());
+                    }
+                    return reports.devices().stream().map(VmRoutes::device).toArray(Device[]::new);
+                });
+    }
+
+    private static Device device(DeviceReport report) {
+        return new Device(
+                report.name(),
+                report.stopped(),
+                report.faults(),
+                report.lastFault(),
+                new Vms.Metrics(
+                        report.metrics().counters(),
+                        report.metrics().gauges(),
+                        Api.JSON.valueToTree(report.metrics().latencies())));
+    }
+
+    private CompletionStage<Ballooned> setBalloon(String vm, String target) {
+        long targetMib = MemorySize.mib(target)
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.USAGE, "a balloon's size is like 64MiB or 1GiB, not '" + target + "'"));
+        return node.get()
+                .<VmReply>askHostOf(
+                        vm,
+                        QUICK,
+                        "setting the balloon of " + vm,
+                        told -> new HostActor.SetBalloon(vm, targetMib, told))
+                .thenApply(reply -> {
+                    reply.orThrow();
+                    return new Ballooned(vm, targetMib);
+                });
+    }
+
+    private static Integer patienceS(Call<?> call) {
+        return call.all(Vms.TIME).isEmpty() ? null : (int) Math.min(call.number(Vms.TIME), Integer.MAX_VALUE);
+    }
+
+    private CompletionStage<Named> act(String vm, HostActor.Verb verb) {
+        return act(vm, verb, null);
+    }
+
+    private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS) {
+        String what = verb.name().toLowerCase(Locale.ROOT) + " of VM " + vm;
+        return node.get()
+                .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, told -> new HostActor.Act(vm, verb, patienceS, told))
+                .thenApply(reply -> {
+                    reply.orThrow();
+                    return new Named(vm);
+                });
+    }
+
+    private CompletionStage<Named> remove(String vm, boolean force) {
+        return node.get()
+                .leader()
+                .decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo))
+                .thenApply(done -> new Named(vm));
+    }
+}

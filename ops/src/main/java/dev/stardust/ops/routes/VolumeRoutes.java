@@ -1,0 +1,159 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.spec.VolumeMount;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Named volumes: each is on one host, which the registry names. */
+final class VolumeRoutes {
+    private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(50);
+    private static final long BYTES_PER_MIB = 1 << 20;
+
+    private final Supplier<Member> node;
+
+    VolumeRoutes(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Volumes.LIST, call -> list())
+                .on(Volumes.GET, call -> get(call.word("volume")))
+.on(Volumes.CREATE, call -> create(call.body()))
+                .on(Volumes.REMOVE, call -> remove(call.word("volume")));
+    }
+
+    private CompletionStage<Volume[]> list() {
+        return node.get().catalog().shown().thenApply(picture -> picture.volumes().entrySet().stream()
+                .map(volume -> describe(picture, volume.getKey(), volume.getValue()))
+                .toArray(Volume[]::new));
+    }
+
+    private CompletionStage<Volume> get(String name) {
+        return node.get().catalog().shown().thenApply(picture -> describe(picture, name, find(picture, name)));
+    }
+
+    static Volume describe(Picture picture, String name, VolumeEntry volume) {
+        return new Volume(
+                name, picture.hostName(volume.host()), volume.sizeMib() * BYTES_PER_MIB, picture.usersOf(name));
+    }
+
+    private CompletionStage<Volume> create(Volumes.Create request) {
+        String name = request.name();
+        requireRight(VolumeMount.wrongName(name));
+        int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : sizeMib(request.size());
+        Member member = node.get();
+        return member.catalog().change("making volume " + name, picture -> {
+            requireNew(picture, name);
+            String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
+            VolumeEntry volume = new VolumeEntry(host, sizeMib);
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.VOLUMES, name)),
+                    List.of(Kind.VOLUMES.put(name, volume)),
+                    describe(picture, name, volume));
+        });
+    }
+
+    static int sizeMib(String size) {
+        requireRight(VolumeMount.wrongSize(size));
+        return VolumeMount.sizeMib(size);
+    }
+
+    static void requireNew(Picture picture, String name) {
+        if (picture.volumes().containsKey(name)) {
+            throw new ClusterException(ErrorCode.CONFLICT, "there is a volume " + name + " already");
+        }
+    }
+
+    static VolumeEntry find(Picture picture, String name) {
+        return picture.find(Kind.VOLUMES, name).orElseThrow(() -> picture.missing(Kind.VOLUMES, "volume", name));
+    }
+
+    static boolean isSnapshot(String name) {
+        return name.contains("@");
+    }
+
+    static VolumeSnapshot findSnapshot(Picture picture, String name) {
+        return picture.find(Kind.VOLUME_SNAPSHOTS, name)
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "there is no snapshot " + name + ": see 'stardust volume ls --snapshots'"));
+    }
+
+    static void requireRight(String wrong) {
+        if (!wrong.isEmpty()) {
+            throw new ClusterException(ErrorCode.USAGE, wrong);
+        }
+    }
+
+    /** The host deletes it first: of one that is half removed nothing is left, and it is named until all of it is gone. */
+    private CompletionStage<Named> remove(String name) {
+        Member member = node.get();
+        if (isSnapshot(name)) {
+            return member.catalog().change("removing snapshot " + name, picture -> {
+                findSnapshot(picture, name);
+                return new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.delete(name)), new Named(name));
+            });
+        }
+        return member.catalog().current().thenCompose(picture -> {
+            VolumeEntry volume = requireUnused(picture, name);
+            // A deployment that uses it writes it again, and so keeps its entry.
+            Compare unchanged = picture.unchanged(Kind.VOLUMES, name);
+            return member.hostDesk()
+                    .<VmReply>ask(
+                            volume.host(),
+                            DELETE_TIMEOUT,
+                            "deleting volume " + name,
+                            told -> new HostActor.DeleteVolume(name, told))
+                    .thenCompose(reply -> {
+                        reply.orThrow();
+                        return forget(member, name, unchanged);
+                    });
+        });
+    }
+
+    private static CompletionStage<Named> forget(Member member, String name, Compare unchanged) {
+        return member.catalog().change("removing volume " + name, picture -> {
+            if (!unchanged.equals(picture.unchanged(Kind.VOLUMES, name))) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "volume " + name + " was emptied, and has a VM again meanwhile");
+            }
+            return new Change<>(List.of(unchanged), List.of(Kind.VOLUMES.delete(name)), new Named(name));
+        });
+    }
+
+    private static VolumeEntry requireUnused(Picture picture, String name) {
+        VolumeEntry volume = find(picture, name);
+        List<String> users = picture.usersOf(name);
+        if (!users.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "volume " + name + " is of these VMs: " + String.join(", ", users) + "; remove them first");
+        }
+        if (picture.stateOf(volume.host()) != HostState.ALIVE) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "volume " + name + " is on host " + picture.hostName(volume.host())
+                            + ", which " + picture.stateOf(volume.host()).words()
+                            + ": it can be removed once that is back");
+        }
+        return volume;
+    }
+}

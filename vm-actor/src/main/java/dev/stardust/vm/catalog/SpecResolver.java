@@ -1,0 +1,179 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.network.GuestNic;
+import dev.stardust.vm.network.NicSpec;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.DiskLimit;
+import dev.stardust.vm.spec.EditDistance;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Overhead;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.Workload;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import a root without a kernel with --boot"));
+import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.catalog.ResolvedSpec.Nic;
+import dev.stardust.vm.catalog.ResolvedSpec.Sizes;
+
+/** Looks up the images, bases and kernels that a VM's spec names. */
+final class SpecResolver {
+    /** The least size of a disk whose system can use it; only what is written takes room. */
+    private static final long ROOM_BYTES = 10L << 30;
+
+    private SpecResolver() {}
+
+    static ResolvedSpec resolve(
+            VmSpec spec, Map<String, ImageEntry> images, Map<String, BaseEntry> bases, Kernels kernels, Sizes sizes) {
+        spec.disks().forEach(disk -> find("image", disk.image(), images, spec.name()));
+        ImageBoot start = spec.base() == null ? start(spec, images) : null;
+        List<Disk> disks = new ArrayList<>();
+        for (VmSpec.Disk disk : spec.disks()) {
+            boolean roomy = disks.isEmpty() && start != null && start.fillsDisk();
+            disks.add(disk(spec.name(), disk, images.get(disk.image()), roomy, sizes));
+        }
+        if (spec.base() == null) {
+            return new ResolvedSpec(
+                    spec.name(),
+                    spec.memoryMib(),
+                    spec.cpus(),
+                    spec.boot(),
+                    disks,
+                    spec.networks().stream().map(Nic::of).toList(),
+                    extras(spec, images),
+                    null,
+                    null,
+                    null,
+                    spec.strict() || spec.extras().vsock(),
+                    spec.spread(),
+                    spec.hypervisor(),
+                    start == null ? null : ImageLinux.of(start, kernels, spec.name()),
+                    workload(spec, start),
+                    null);
+        }
+        return fromBase(spec, find("base", spec.base(), bases, spec.name()));
+    }
+
+    private static ResolvedSpec fromBase(VmSpec spec, BaseEntry base) {
+        if (!spec.disks().isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "VM " + spec.name() + " starts from a base, which has its disks: name no images");
+        }
+        if (!spec.networks().isEmpty() || !spec.extras().equals(Extras.NONE)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name() + " starts from a base, whose devices are its disks alone: leave networks,"
+                            + " volumes, " + DeviceKinds.names() + " out");
+        }
+        if (!spec.workload().equals(Workload.OF_IMAGE)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name() + " starts from a base, whose command runs already: leave command, env, secrets"
+                            + " and health out");
+        }
+        if (spec.memoryMib() != 0 && spec.memoryMib() != base.memoryMib()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib()
+                            + " MiB of memory: leave memory out or give just that");
+        }
+        if (!spec.cpus().equals(Cpus.ONE) && !spec.cpus().equals(base.cpus())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has "
+                            + base.cpus().count() + " CPUs ("
+                            + base.cpus().template() + "): leave cpus and cpu out or give just that");
+        }
+        return new ResolvedSpec(
+                spec.name(),
+                base.memoryMib(),
+                base.cpus(),
+                base.boot(),
+                base.disks(),
+                List.of(),
+                Extras.NONE,
+                spec.base(),
+                base.memory(),
+                base.state(),
+                spec.strict(),
+                spec.spread(),
+                base.hypervisor(),
+                base.linux(),
+                base.workload(),
+                null);
+    }
+
+    private static Disk disk(String vm, VmSpec.Disk disk, ImageEntry image, boolean roomy, Sizes sizes) {
+        long usual = roomy && !disk.readOnly() ? ROOM_BYTES : 0;
+        long wanted = disk.sizeMib() == null ? Math.max(usual, image.sizeBytes()) : (long) disk.sizeMib() << 20;
+        if (wanted < image.sizeBytes()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + vm + " is to have a disk of " + disk.sizeMib() + " MiB, but the image " + disk.image()
+                            + " has " + ((image.sizeBytes() + (1 << 20) - 1) >> 20) + " MiB: give at least that");
+        }
+        return wanted == image.sizeBytes()
+                ? new Disk(image.manifest(), disk.readOnly(), disk.limit())
+                : new Disk(sizes.larger(image.manifest(), wanted), disk.readOnly(), disk.limit(), image.manifest());
+    }
+
+    /** How the first disk's image starts, or null if the VM starts something else. */
+    private static ImageBoot start(VmSpec spec, Map<String, ImageEntry> images) {
+        boolean other = spec.boot().kernel() != null
+                || spec.extras().cd() != null
+                || spec.disks().isEmpty();
+        ImageBoot start = other ? null : images.get(spec.disks().get(0).image()).boot();
+        boolean forAgent =
+                !spec.workload().equals(Workload.OF_IMAGE) || spec.extras().mounts();
+        if (start == null && forAgent) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name()
+                            + " has a command, environment, secrets, volumes or a health check, which only a"
+                            + " VM takes that starts from an image with an agent in it: "
+                            + (spec.disks().isEmpty()
+                                    ? "name an image"
+                                    : "'stardust image ls' shows which do; import a root without a kernel with --boot"));
+        }
+        return start;
+    }
+
+    private static Workload workload(VmSpec spec, ImageBoot start) {
+        if (start == null) {
+            return null;
+        }
+        return spec.workload().over(start.workload() == null ? Workload.OF_IMAGE : start.workload());
+    }
+
+    private static Extras extras(VmSpec spec, Map<String, ImageEntry> images) {
+        String cd = spec.extras().cd();
+        return cd == null
+                ? spec.extras()
+                : spec.extras().withCd(find("image", cd, images, spec.name()).manifest());
+    }
+
+    private static <T> T find(String kind, String name, Map<String, T> known, String vm) {
+        T found = known.get(name);
+        if (found == null) {
+            throw new ClusterException(
+                    ErrorCode.NOT_FOUND,
+                    "VM " + vm + " needs the " + kind + " '" + name + "', which is not there; "
+                            + (known.isEmpty()
+                                    ? "there is none yet: see 'stardust " + kind + " --help'"
+                                    : "there are " + String.join(", ", new TreeSet<>(known.keySet()))
+                                            + EditDistance.hint(name, known.keySet())));
+        }
+        return found;
+    }
+}
