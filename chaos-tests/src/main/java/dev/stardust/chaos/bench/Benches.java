@@ -17,7 +17,8 @@ public final class Benches {
         all.put("exits", new ExitsCommand());
         all.put("migrate", new MigratePart());
         all.put("podman", new PodmanCommand());
-        all.put("store", new StoreCommand());
+        all.put("state", new StateCommand());
+all.put("store", new StoreCommand());
         all.put("versions", new VersionsCommand());
         all.put("vmm", new VmmCommand());
         return all;

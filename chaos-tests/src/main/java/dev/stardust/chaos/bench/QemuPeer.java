@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** One QEMU with the test guest in a network namespace. */
+/** One QEMU with the test guest. */
 final class QemuPeer implements AutoCloseable {
     private static final int START_TIMEOUT_MS = 30_000;
 
@@ -26,7 +26,7 @@ final class QemuPeer implements AutoCloseable {
     }
 
     /**
-     * Starts one.
+     * Starts one in a network namespace.
      *
      * @param folder that holds {@code guest.elf}, {@code disk.img} and takes {@code serial.log}
      * @param name for its socket and its own output
@@ -35,8 +35,6 @@ final class QemuPeer implements AutoCloseable {
      */
     static QemuPeer start(Path folder, String name, Namespace host, String commandLine, boolean incoming)
             throws IOException {
-        Path socket = folder.resolve(name + ".sock");
-        Path log = folder.resolve(name + ".out");
         List<String> command = new ArrayList<>(List.of(Microvm.PROGRAM));
         command.addAll(Microvm.MACHINE);
         command.addAll(List.of("-m", Integer.toString(GuestSpec.MEMORY_MIB), "-nodefaults", "-display", "none"));
@@ -47,11 +45,19 @@ final class QemuPeer implements AutoCloseable {
         command.addAll(List.of("-drive", "file=" + folder.resolve("disk.img") + ",format=raw,if=none,id=disk"));
         command.addAll(List.of("-device", "virtio-blk-device,drive=disk"));
         command.addAll(List.of("-append", commandLine));
-        command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));
         if (incoming) {
             command.addAll(List.of("-incoming", "defer"));
         }
-        Process process = new ProcessBuilder(host.wrap(command))
+        return start(folder, name, host.wrap(command));
+    }
+
+    /** Starts one with that command line, and a monitor. */
+    static QemuPeer start(Path folder, String name, List<String> words) throws IOException {
+        Path socket = folder.resolve(name + ".sock");
+        Path log = folder.resolve(name + ".out");
+        List<String> command = new ArrayList<>(words);
+        command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));
+        Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();

@@ -58,23 +58,17 @@ final class VersionsCommand implements Callable<Integer> {
             for (int round = 0; round <= rounds; round++) {
                 (round % 2 == 0 ? List.of(older, today) : List.of(today, older)).forEach(Side::round);
             }
-            report.add("Whole commands, medians of " + rounds + ".").add(table(older, today));
+            report.add("Whole commands, medians of " + rounds + ".").add(table(older.took, today.took));
         }
         report.write(Report.home());
         return 0;
     }
 
-    private static ReportTable table(Side older, Side today) {
+    private static ReportTable table(Timings older, Timings today) {
         ReportTable table = new ReportTable("", "older, ms", "this, ms", "this / older");
-        for (String what : today.tookMs.keySet()) {
-            double then = older.medianMs(what);
-            double now = today.medianMs(what);
-            table.row(
-                    what,
-                    Long.toString(Math.round(then)),
-                    Long.toString(Math.round(now)),
-                    String.format(Locale.ROOT, "%.2f", now / then));
-        }
+        for (String what : today.names()) {
+ table.row(what, older.cell(what), today.cell(what), Timings.ratio(today.medianMs(what), older.medianMs(what)));
+ }
         return table;
     }
 
@@ -83,7 +77,7 @@ final class VersionsCommand implements Callable<Integer> {
         private final Version version;
         private final LocalCluster cluster;
         private final Member first;
-        private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();
+        private final Timings took = new Timings();
 
         Side(Version version, LocalCluster cluster) throws IOException {
             this.version = version;
@@ -110,17 +104,11 @@ final class VersionsCommand implements Callable<Integer> {
         }
 
         private void time(String what, String command) {
-            long beganNs = System.nanoTime();
-            type(command);
-            tookMs.computeIfAbsent(what, none -> new ArrayList<>()).add((System.nanoTime() - beganNs) / 1e6);
+            took.time(what, () -> type(command));
         }
 
         private void type(String command) {
             version.run(first, cluster.tokenFile(), command.split(" "));
-        }
-
-        double medianMs(String what) {
-            return Summary.of(tookMs.get(what).stream().skip(1).toList()).median();
         }
     }
 }

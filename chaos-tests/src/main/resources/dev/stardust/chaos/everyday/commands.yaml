@@ -157,6 +157,8 @@ rows:
   - type: $it rm -f web >/dev/null
   - type: $it run --rm -v data:/data box cat /data/typed
     out: "typed\n"
+  - type: $it volume inspect data | grep -ci '"name".*"data"'
+    out: "1\n"
   - type: $it volume ls -q
     out: "data\n"
   - type: $it volume rm data

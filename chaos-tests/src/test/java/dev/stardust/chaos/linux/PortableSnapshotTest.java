@@ -74,6 +74,9 @@ class PortableSnapshotTest {
         pair.cli().run("snapshot", "restore", "shop", "shop-2").ok();
         assertEquals("bad\nlate\n", pair.shell("shop", "cat /root/state /tmp/memory"), "what it was in between");
 
+        String tree = pair.cli().run("snapshot", "ls").ok().out();
+        assertTrue(tree.contains("\n|- shop-2 ") && tree.contains("\n`- shop-3 "), tree);
+
         pair.cli().run("reset", "--forget", "shop").ok();
         pair.awaitReady("shop");
         assertEquals("", pair.shell("shop", "ls /root"), "as it was made");
@@ -145,6 +148,8 @@ class PortableSnapshotTest {
             pair.shell(copy, "echo own >/root/shared");
         }
         assertEquals("of all\n", pair.shell("first", "cat /root/shared"));
+        pair.run("-d", "--memory", "128MiB", "-p", port + ":80", "debian", "sleep", "9")
+                .refused(125, "port " + port, "leads to VM first");
         Cli.Answer taken = pair.cli().run("clone", "first", "--name", "far");
         assertEquals(4, taken.code());
         assertTrue(taken.err().contains("there is a VM far already"), taken.err());

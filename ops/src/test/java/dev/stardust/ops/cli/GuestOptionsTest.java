@@ -103,4 +103,11 @@ class GuestOptionsTest {
         assertEquals(CliException.USAGE, CliRun.of("run", "x.iso", "sh").code());
         assertEquals(CliException.USAGE, CliRun.of("cp", "a", "b").code());
     }
+
+    @Test
+    void cpusAreWhole() {
+        assertEquals(2, new WholeCpus().convert("2.0"));
+        CliRun half = CliRun.of("run", "--cpus", "0.5", "alpine");
+        assertTrue(half.err().contains("a VM has whole CPUs"), half.err());
+    }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.function.Function;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -343,5 +344,36 @@ final class DeploymentPlanTest {
         Move move = new Move(new Attempt("attempt", "x", from, to, 1), null);
         ClusterException full = assertThrows(ClusterException.class, () -> move.plan(picture(state, "a", "b")));
         assertEquals("host " + to + " has 421 MiB free, VM x needs 603", full.getMessage());
+    }
+
+    @Test
+    void aVmIsNotRestartedBecauseItsVolumeHasGrown() {
+        RegistryState state = deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(withVolume("x", "data", 64))));
+        Txn grow = new Txn("grow", List.of(), List.of(Kind.VOLUMES.put("data", new VolumeEntry("a", 128))));
+        Picture grown = picture(state.apply(TERM, state.index() + 1, grow).state(), "a");
+        assertEquals(List.of(VmChange.Kind.SAME), kinds(plan(grown, "d", List.of(withVolume("x", "data", 128)))));
+    }
+
+    @Test
+    void aVmThatGoesBackOverwritesOnlyVolumesThatItWritesTo() {
+        VolumeMount data = new VolumeMount("data", "/v", false, 64);
+        VmEntry writer = vm("w", 64).with(vm("w", 64).spec().withVolumes(List.of(data)));
+        List<VmEntry> vms = List.of(writer, withVolume("reader", "data", 64), vm("other", 64));
+        Picture now = picture(deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", vms)), "a");
+        Function<VmEntry, DeploymentPlan> back = vm -> DeploymentPlan.of(
+                now, "", List.of(vm.with(vm.spec().withVolumes(List.of(data.now("aa"))))), DeployOptions.back(vm.spec().name()));
+        assertEquals(List.of(VmChange.Kind.RESTART), kinds(back.apply(writer)));
+        for (VmEntry stranger : vms.subList(1, 3)) {
+            String why = assertThrows(ClusterException.class, () -> back.apply(stranger)).getMessage();
+            assertTrue(why.contains("would overwrite the volume data"), why);
+        }
+    }
+
+    @Test
+    void aVolumeWhoseCopyBrokeOffIsGivenToNoVm() {
+        Op half = Kind.VOLUMES.put("data", new VolumeEntry("a", 64, "aa").filled(false));
+        Picture now = picture(RegistryState.EMPTY.apply(TERM, 1, new Txn("r1", List.of(), List.of(half))).state(), "a");
+        String why = assertThrows(ClusterException.class, () -> plan(now, "d", List.of(withVolume("x", "data", 0)))).getMessage();
+        assertTrue(why.contains("has not got its content"), why);
     }
 }

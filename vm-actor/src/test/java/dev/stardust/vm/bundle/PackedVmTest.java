@@ -1,5 +1,6 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.vm.spec.VolumeMount;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -86,5 +87,24 @@ class PackedVmTest {
                         BundleException.class, () -> PackedVm.ofJson(json.replace(said, instead), "web.smolmachine"))
                 .getMessage();
         assertTrue(why.contains("nothing that 'stardust pack' writes"), why);
+    }
+
+    @Test
+    void aVolumeComesWithItsContentOrNotAtAll() throws IOException {
+        String content = vm.memory();
+        VolumeMount own = new VolumeMount("db", "/db", false, 64).now(content);
+        PackedVm packed = PackedVm.of(vm.withVolumes(List.of(own)), "", false);
+        assertEquals(packed, PackedVm.ofJson(packed.json(), "x"));
+        for (List<VolumeMount> wrong : List.of(
+                List.of(own.now(null)),
+                List.of(own.now("../x")),
+                List.of(own.sized(0)),
+                List.of(own, own),
+                List.of(new VolumeMount("db", "/db", true, 64).now(content)),
+                List.of(new VolumeMount("../db", "/db", false, 64).now(content)),
+                List.of(new VolumeMount("db", "/proc", false, 64).now(content)))) {
+            String json = new PackedVm("", packed.vm().withVolumes(wrong)).json();
+            assertThrows(BundleException.class, () -> PackedVm.ofJson(json, "x"), wrong::toString);
+        }
     }
 }

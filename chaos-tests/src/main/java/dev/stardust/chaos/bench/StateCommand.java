@@ -1,0 +1,118 @@
+package dev.stardust.chaos.bench;
+
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.spec.FastBoot;
+import java.nio.file.Path;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Command;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.Teardown;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
+import dev.stardust.chaos.ToolException;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.soak.Version;
+import java.util.List;
+
+@Command(
+        name = "state",
+        mixinStandardHelpOptions = true,
+        description = "Snapshots beside QEMU's and libvirt's; starts from memory, copies and bundles beside their goals.")
+final class StateCommand implements Callable<Integer> {
+    private static final int START_MS = 180_000;
+
+    enum Part {
+        SAVES,
+        STARTS,
+        BOOTS
+    }
+
+    @Option(names = "--rounds", paramLabel = "N", description = "of each, after one to warm up (default 5)")
+    private int rounds = 5;
+
+    @Option(names = "--parts", paramLabel = "PART", split = ",", description = "of saves, starts, boots (default: all)")
+    private List<Part> parts = List.of(Part.values());
+
+    @Override
+    public Integer call() throws IOException {
+        if (rounds < 1) {
+            throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
+        }
+        Report report = new Report("bench-state", "Saved state", "./stardust bench state --rounds " + rounds, System.out)
+                .add(MachineDescription.text());
+        try (Teardown teardown = new Teardown()) {
+            Path folder = Files.createTempDirectory("stardust-state-");
+            teardown.add(() -> LocalCluster.deleteTree(folder));
+            LocalCluster cluster = teardown.add(new LocalCluster(folder));
+            // The peers translate too.
+            LocalCluster.Member node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1),
+                    command -> Stream.concat(Stream.of("env", "STARDUST_ACCEL=tcg"), command.stream()).toList());
+            cluster.form(START_MS);
+            Consumer<String> type = command -> Version.today().run(node, cluster.tokenFile(), command.split(" "));
+            if (parts.contains(Part.SAVES)) {
+                report.add(new Saves(cluster, type, teardown).measure(rounds));
+            }
+            if (parts.contains(Part.STARTS) || parts.contains(Part.BOOTS)) {
+                type.accept("image build busybox");
+            }
+            if (parts.contains(Part.STARTS)) {
+                report.add(starts(type, folder.resolve("first.smolmachine")));
+            }
+            if (parts.contains(Part.BOOTS)) {
+                report.add(boots(type, folder.resolve("boot.yaml")));
+            }
+        }
+        report.write(Report.home());
+        return 0;
+    }
+
+    /** Commands that are typed one after the other, and how long they should take. */
+    private record Goal(String what, String ms, List<String> commands) {}
+
+    private ReportTable starts(Consumer<String> type, Path bundle) {
+        boolean kvm = GuestRunner.kvm().linux();
+        String answer = "exec next true";
+        List<Goal> goals = List.of(
+                new Goal("`ps`: what any command takes", "", List.of("ps")),
+                new Goal("`run --rm busybox true`", kvm ? "100" : "500", List.of("run --rm busybox true")),
+                new Goal("`clone`, then `exec`", "250", List.of("clone first --name next", answer)),
+                new Goal("`run --from SNAPSHOT`, then `exec`", "", List.of("run --name next --from first-1", answer)),
+                new Goal("`run FILE`, then `exec`", kvm ? "100" : "1000", List.of("run " + bundle + " --name next", answer)));
+        List.of("run -d --name first busybox sleep 1000000", "exec first true", "snapshot create first", "pack first-1 -o " + bundle)
+                .forEach(type);
+        Timings took = new Timings();
+        for (int round = 0; round <= rounds; round++) {
+            for (Goal goal : goals) {
+                took.time(goal.what(), () -> goal.commands().forEach(type));
+                type.accept("rm --force next");
+            }
+        }
+        type.accept("rm --force first");
+        ReportTable table = new ReportTable("Linux of 256 MiB, " + (kvm ? "on KVM" : "emulated") + "; whole commands", "ms", "goal");
+        goals.forEach(goal -> table.row(goal.what(), took.cell(goal.what()), goal.ms()));
+        return table;
+    }
+
+    private ReportTable boots(Consumer<String> type, Path file) throws IOException {
+        Timings took = new Timings();
+        List<String> fields = Stream.of(FastBoot.values()).map(FastBoot::field).toList();
+        for (int round = 0; round <= rounds; round++) {
+            for (String on : Stream.concat(Stream.of("none"), fields.stream()).toList()) {
+                String switches = fields.stream().map(field -> field + ": " + field.equals(on)).collect(Collectors.joining(", "));
+                Files.writeString(file, "{name: boot, vms: [{name: boot, image: busybox, cpus: 2, networks: [{type: nat}],"
+                        + " command: [sleep, '1000'], fastBoot: {" + switches + "}}]}");
+                took.time(on, () -> List.of("deploy " + file, "exec boot true").forEach(type));
+                type.accept("rm --force boot");
+            }
+        }
+        ReportTable table = new ReportTable("`fastBoot` with this alone; `deploy`, then `exec`, 2 CPUs", "ms", "of none");
+        took.names().forEach(on -> table.row(on, took.cell(on), Timings.ratio(took.medianMs(on), took.medianMs("none"))));
+        return table;
+    }
+}

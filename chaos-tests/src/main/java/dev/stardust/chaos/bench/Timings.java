@@ -1,0 +1,44 @@
+package dev.stardust.chaos.bench;
+
+import java.util.Set;
+import java.util.LinkedHashMap;
+import java.util.ArrayList;
+import dev.stardust.chaos.report.Summary;
+import java.util.Locale;
+import java.util.List;
+import java.util.Map;
+
+/** Milliseconds by what took them; the first of each warms up and does not count. */
+final class Timings {
+    private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();
+
+    /** Does it; gives how long that took. */
+    double time(String what, Runnable work) {
+        long beganNs = System.nanoTime();
+        work.run();
+        double ms = (System.nanoTime() - beganNs) / 1e6;
+        add(what, ms);
+        return ms;
+    }
+
+    void add(String what, double ms) {
+        tookMs.computeIfAbsent(what, none -> new ArrayList<>()).add(ms);
+    }
+
+    Set<String> names() {
+        return tookMs.keySet();
+    }
+
+    double medianMs(String what) {
+        return Summary.of(tookMs.get(what).stream().skip(1).toList()).median();
+    }
+
+    /** The median for a table; empty of what was not measured. */
+    String cell(String what) {
+        return tookMs.containsKey(what) ? Long.toString(Math.round(medianMs(what))) : "";
+    }
+
+    static String ratio(double one, double other) {
+        return String.format(Locale.ROOT, "%.2f", one / other);
+    }
+}

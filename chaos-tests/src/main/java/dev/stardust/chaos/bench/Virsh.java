@@ -1,0 +1,99 @@
+package dev.stardust.chaos.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import dev.stardust.chaos.External;
+import java.io.UncheckedIOException;
+import dev.stardust.chaos.ToolException;
+import java.util.regex.Pattern;
+
+/** libvirt with the test guest: its driver runs within virsh, on a folder of its own, and leaves the host's libvirt alone. */
+final class Virsh implements AutoCloseable {
+    private static final int LIMIT_MS = 120_000;
+    private static final Pattern TIME = Pattern.compile("\\(Time: ([0-9.]+) ms\\)");
+    private static final String SETTINGS = """
+            stdio_handler = "file"
+            security_driver = "none"
+            user = "+%s"
+            group = "+%s"
+            cgroup_controllers = []
+            namespaces = []
+            """;
+    private static final String DOMAIN = """
+            <domain type='qemu'>
+              <name>peer</name>
+              <memory unit='MiB'>%2$d</memory>
+              <os><type machine='pc'>hvm</type><kernel>%1$s/guest.elf</kernel><cmdline>%3$s</cmdline></os>
+              <cpu><model>Nehalem</model></cpu>
+              <devices>
+                <disk type='file'><source file='%1$s/disk.img'/><target dev='vda' bus='virtio'/></disk>
+                <serial type='file'><source path='%1$s/virsh.log' append='on'/></serial>
+              </devices>
+            </domain>
+            """;
+
+    private final Path folder;
+    private final Path output;
+    private final Process process;
+    private int asked;
+
+    /** @param folder has {@code guest.elf} and {@code disk.img} */
+    Virsh(Path folder) throws IOException {
+        this.folder = folder;
+        output = folder.resolve("virsh.out");
+        Files.writeString(
+                Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"),
+                SETTINGS.formatted(Files.getAttribute(folder, "unix:uid"), Files.getAttribute(folder, "unix:gid")));
+        process = new ProcessBuilder("env", "LC_ALL=C", "virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v"))
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile())
+                .start();
+    }
+
+    void measure(int rounds, Timings took) throws IOException {
+        String domain = DOMAIN.formatted(folder, GuestSpec.MEMORY_MIB, GuestSpec.commandLine(1));
+        ask("create " + Files.writeString(folder.resolve("peer.xml"), domain));
+        for (int round = 0; round <= rounds; round++) {
+            Saves.awaitWork(folder.resolve("virsh.log"));
+            double saveMs = ask("save peer " + folder.resolve("saved"));
+            double backMs = ask("restore " + folder.resolve("saved"));
+            took.add(Saves.SAVE, saveMs);
+            took.add(Saves.BACK, backMs);
+            took.add(Saves.PAUSE, saveMs + backMs); // A guest that is saved is gone until it is restored.
+        }
+        ask("destroy peer");
+    }
+
+    /** Gives the milliseconds that virsh tells. */
+    private double ask(String line) throws IOException {
+        process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+        process.getOutputStream().flush();
+        asked++;
+        LocalCluster.await("virsh answers", LIMIT_MS, () -> !process.isAlive() || TIME.matcher(said()).results().count() == asked);
+        if (!process.isAlive() || said().contains("error: ")) {
+            throw new ToolException(ToolException.INTERNAL, "virsh refuses " + line + ": " + said());
+        }
+        return Double.parseDouble(TIME.matcher(said()).results().toList().get(asked - 1).group(1));
+    }
+
+    private String said() {
+        try {
+            return Files.readString(output, StandardCharsets.ISO_8859_1);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        External.end(process);
+        Path pid = folder.resolve("v/run/qemu/peer.pid");
+        if (Files.exists(pid)) {
+            ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).ifPresent(ProcessHandle::destroyForcibly);
+            Files.delete(pid);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+package dev.stardust.chaos.linux;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import dev.stardust.chaos.Cli;
+import java.util.HashSet;
+import java.util.Map;
+import org.junit.jupiter.api.Timeout;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.Random;
+import org.junit.jupiter.api.io.TempDir;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import java.util.List;
+
+/** Saved states and quick boots, at length. */
+@Tag("linux-portable")
+@Tag("soak")
+@ExtendWith(PortableNodes.Pair.class)
+class PortableStateTest {
+    private static final int ROUNDS = Integer.getInteger("stardust.state.rounds", 50);
+    private static final long SEED = 18;
+
+    /**
+     * A store of 16 keys on the disk, always at work. Its memory knows what each key must hold, so it ends when memory and disk are
+     * not of one moment.
+     */
+    private static final String STORE = """
+            mkdir /root/keys; cd /root/keys; n=0
+            while :; do
+              key=$((n % 16))
+              [ $n -lt 16 ] || { read value <$key; [ "$value" = $((n - 16)) ]; } || exit 9
+              echo $n >$key
+              [ $key != 15 ] || { sync; echo 1 >/proc/sys/vm/drop_caches; : >/tmp/checked; sleep 0.1; }
+              n=$((n + 1))
+            done
+            """;
+
+    /** Ends once the store has read all its keys from the disk. */
+    private static final String CHECKED = "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
+
+    @Test
+    @Timeout(1800)
+    void aBusyStoreIsRightWhicheverSnapshotsAreMadeRemovedAndGoneOnFrom(PortableNodes pair) throws Exception {
+        Cli cli = pair.cli();
+        pair.run("-d", "--memory", "128MiB", "--name", "keys", "busybox", "sh", "-c", STORE).ok();
+        Random random = new Random(SEED);
+        Map<String, String> histories = new TreeMap<>();
+        Set<String> chances = new HashSet<>();
+        String history = "";
+        String read = CHECKED + "cmp /root/history /tmp/history && cat /root/history";
+        for (int round = 0; round < ROUNDS; round++) {
+            pair.shell("keys", "echo " + round + " | tee -a /root/history /tmp/history");
+            history += round + "\n";
+            histories.put(cli.run("snapshot", "create", "keys").ok().out().strip(), history);
+            String chosen = List.copyOf(histories.keySet()).get(random.nextInt(histories.size()));
+            String vm = random.nextBoolean() ? "keys" : "copy";
+            if (vm.equals("keys")) {
+                cli.run("snapshot", "restore", "--forget", vm, chosen).ok();
+                history = histories.get(chosen);
+            } else {
+                cli.run("clone", chosen, "--name", vm).ok();
+            }
+            assertTrue(chances.add(pair.shell(vm, "cat /proc/sys/kernel/random/uuid")), "round " + round);
+            if (random.nextBoolean()) {
+                cli.run("snapshot", "rm", chosen).ok();
+                assertEquals(histories.remove(chosen), pair.shell(vm, read), "round " + round);
+            } else {
+                assertEquals(histories.get(chosen), pair.shell(vm, read), "round " + round);
+            }
+            pair.remove("copy");
+        }
+        cli.run("snapshot", "prune", "keys", "--keep-last", "0").ok();
+        pair.remove("keys");
+    }
+
+    @Test
+    @Timeout(240)
+    void whatAQuickBootPutsOffComesLater(PortableNodes pair, @TempDir Path folder) throws Exception {
+        Path file = Files.writeString(folder.resolve("quick.yaml"), """
+                name: quick
+                vms:
+                  - {name: quick, image: busybox, hypervisor: qemu, cpus: 2, networks: [{type: nat}], command: [sleep, '1000'],
+                     fastBoot: {cachedBootState: false, lazyInit: true, skipNonessential: true, parallel: true, delayedProbe: true}}
+                """);
+        Set<String> boots = new HashSet<>();
+        for (int i = 0; i < 2; i++) {
+            pair.cli().run("deploy", file.toString()).ok();
+            pair.shell("quick", "until grep -q virtio_rng /proc/modules; do sleep 0.2; done; ip address | grep 10.0.2.15");
+            assertTrue(Long.parseLong(pair.shell("quick", "df -m / | awk 'END {print $2}'").strip()) > 9_000, "its root has grown");
+            assertTrue(boots.add(pair.shell("quick", "dmesg | grep 'Run /init'")), "it has booted itself");
+            pair.remove("quick");
+        }
+    }
+
+    @Test
+    @Timeout(240)
+    void anImageTakesFurtherDisksAndWordsForItsKernel(PortableNodes pair) throws Exception {
+        pair.run("--rm", "--disk", "busybox,readonly", "--cmdline", "mine=1", "busybox", "sh", "-c", "grep mine=1 /proc/cmdline && test -b /dev/vdb").ok();
+    }
+}

@@ -1,0 +1,40 @@
+package dev.stardust.ops.api;
+
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import org.junit.jupiter.api.Timeout;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.cluster.protocol.ErrorCode;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import java.util.concurrent.CompletableFuture;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
+@Timeout(30)
+class JobTest {
+    private static final long HOUR_MS = 3_600_000;
+
+    private final Job job = new Job("j");
+
+    @Test
+    void whoWaitsHearsOfItsEnd() {
+        CompletableFuture<Api.JobState> told = job.showWithin(HOUR_MS).toCompletableFuture();
+        assertFalse(told.isDone());
+        job.finish("all");
+        assertEquals("all", told.join().result().asText());
+        assertTrue(job.showWithin(HOUR_MS).toCompletableFuture().isDone());
+    }
+
+    @Test
+    void whoWaitsHearsOfItsFailure() {
+        CompletableFuture<Api.JobState> told = job.showWithin(HOUR_MS).toCompletableFuture();
+        job.fail(new ClusterException(ErrorCode.REFUSED, "no room"));
+        assertEquals("no room", told.join().message());
+    }
+
+    @Test
+    void whoHasWaitedLongEnoughHearsHowFarItIs() {
+        job.progress(3, 7);
+        assertEquals(3, job.showWithin(1).toCompletableFuture().join().done());
+    }
+}

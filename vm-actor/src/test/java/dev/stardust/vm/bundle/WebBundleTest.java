@@ -1,0 +1,110 @@
+package dev.stardust.vm.bundle;
+
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import java.io.IOException;
+import java.nio.file.Files;
+import org.junit.jupiter.api.BeforeEach;
+import java.nio.file.Path;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.io.TempDir;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.params.provider.ValueSource;
+import java.util.Arrays;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import dev.stardust.chunk.manifest.Progress;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.concurrent.atomic.AtomicInteger;
+
+@Timeout(60)
+class WebBundleTest {
+    private final BundleSample cluster = new BundleSample();
+    private final AtomicInteger requests = new AtomicInteger();
+    private final AtomicInteger sentBytes = new AtomicInteger();
+    private HttpServer server;
+    private byte[] file;
+
+    @BeforeEach
+    void serve(@TempDir Path folder) throws IOException {
+        cluster.pack(folder.resolve("file"), cluster.vm(7, 100, 4_000), null, null);
+        file = Files.readAllBytes(folder.resolve("file"));
+        server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", this::answer);
+        server.start();
+    }
+
+    @AfterEach
+    void stop() {
+        server.stop(0);
+    }
+
+    /** Behaves as the path says. */
+    private void answer(HttpExchange http) throws IOException {
+        String how = http.getRequestURI().getPath().substring(1);
+        int number = requests.incrementAndGet();
+        String[] range = http.getRequestHeaders().getFirst("Range").split("[=-]");
+        int from = how.equals("elsewhere") ? 1 : Integer.parseInt(range[1]);
+        int to = Math.min(Integer.parseInt(range[2]), file.length - 1);
+        to = how.equals("stingy") ? Math.min(to, from + 9_000) : to;
+        byte[] part = Arrays.copyOfRange(file, from, to + 1);
+        if (how.equals("flipped") && number > 3) {
+            part[0] ^= 1;
+        }
+        int size = file.length + (how.equals("replaced") ? number : 0);
+        http.getResponseHeaders().add("Content-Range", "bytes " + from + "-" + to + "/" + size);
+        http.getResponseHeaders().add("Location", address("good"));
+        http.getResponseHeaders().add("Connection", "close");
+        try (http) {
+            http.sendResponseHeaders(how.matches("[0-9]+") ? Integer.parseInt(how) : 206, 0);
+            sentBytes.addAndGet(part.length);
+            http.getResponseBody().write(part, 0, how.equals("broken") && number == 5 ? 0 : part.length);
+        }
+    }
+
+    private String address(String how) {
+        return "http://127.0.0.1:" + server.getAddress().getPort() + "/" + how + "?token=secret";
+    }
+
+    private BundleSample unpacked(String how) throws IOException {
+        try (BundleFile bundle = BundleFile.open(address(how))) {
+            BundleSample other = new BundleSample();
+            bundle.contents(null).copy(other, Progress.NONE);
+            return other;
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"good", "302", "stingy", "broken"})
+    void allComesInFewRequests(String how) throws IOException {
+        assertEquals(cluster.chunks.keySet(), unpacked(how).chunks.keySet());
+        assertTrue(requests.get() < cluster.chunks.size() / 3, requests + " requests");
+    }
+
+    @Test
+    void whatIsInItIsKnownWithoutItsChunks() throws IOException {
+        try (BundleFile bundle = BundleFile.open(address("good"))) {
+            assertEquals("web", bundle.contents(null).vm().name());
+        }
+        assertTrue(sentBytes.get() < file.length / 5, sentBytes + " of " + file.length);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"200,sends no parts", "404,answers 404", "503,try again later", "elsewhere,other parts", "replaced,was replaced", "flipped,is damaged"})
+    void whatIsWrongIsToldWithoutTheQuery(String how, String words) {
+        String why = assertThrows(BundleException.class, () -> unpacked(how)).getMessage();
+        assertTrue(why.contains(words) && !why.contains("secret"), why);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"http://", "http:///x", "http://127.0.0.1:99999/x", "http://ann:secret@127.0.0.1/x", "http://127.0.0.1/a b"})
+    void whatIsNoAddressIsRefused(String typed) {
+        String why = assertThrows(BundleException.class, () -> BundleFile.open(typed)).getMessage();
+        assertTrue(why.contains("no address") && !why.contains("secret"), why);
+    }
+}
