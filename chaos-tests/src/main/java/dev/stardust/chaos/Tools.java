@@ -35,7 +35,7 @@ public final class Tools implements Callable<Integer> {
             failure.printStackTrace(command.getErr());
             return ToolException.INTERNAL;
         });
-        return line.execute(args);
+        return line.setCaseInsensitiveEnumValuesAllowed(true).execute(args);
     }
 
     private static CommandLine group(String name, String about, Map<String, Callable<Integer>> members) {

@@ -1,5 +1,8 @@
 package dev.stardust.chunk.manifest;
 
+import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.chunk.store.ChunkTier;
+import java.util.function.LongPredicate;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
@@ -19,6 +22,7 @@ public final class PageRuns {
     /** Bytes of a page. */
     public static final int PAGE_BYTES = 4096;
 
+    private static final int MOST_THREADS = 4;
     private static final int WINDOW_BYTES = 16 * PAGE_BYTES;
 
     private PageRuns() {}
@@ -31,6 +35,11 @@ public final class PageRuns {
      * @param threads how many threads hash and compress
      */
     public static Manifest store(long address, long length, ChunkSink sink, int threads) throws IOException {
+ return store(address, length, page -> true, sink, threads);
+ }
+
+ /** As the other; pages whose numbers {@code mayHold} denies are zero and not looked at, which would take memory for a file's holes. */
+ public static Manifest store(long address, long length, LongPredicate mayHold, ChunkSink sink, int threads) throws IOException {
         if (length <= 0 || length % PAGE_BYTES != 0 || address % PAGE_BYTES != 0) {
             throw new IllegalArgumentException("memory consists of whole pages of 4096 bytes");
         }
@@ -38,7 +47,7 @@ public final class PageRuns {
             ChunkPipeline.Batch batch = pipeline.take();
             int filled = 0;
             for (long at = 0; at < length; ) {
-                int run = run(address, at, length);
+                int run = run(address, at, length, mayHold);
                 if (run == 0) {
                     at += PAGE_BYTES;
                     continue;
@@ -59,10 +68,10 @@ public final class PageRuns {
     }
 
     /** Bytes of the run of pages with data that starts at {@code at}, 0 when that page is zero. */
-    private static int run(long address, long at, long length) {
+    private static int run(long address, long at, long length, LongPredicate mayHold) {
         long end = Math.min(length, (at / WINDOW_BYTES + 1) * WINDOW_BYTES);
         long p = at;
-        while (p < end && !NativeBuffer.isZero(address + p, PAGE_BYTES)) {
+        while (p < end && mayHold.test(p / PAGE_BYTES) && !NativeBuffer.isZero(address + p, PAGE_BYTES)) {
             p += PAGE_BYTES;
         }
         return (int) (p - at);
@@ -71,22 +80,17 @@ public final class PageRuns {
     /**
      * Writes what a manifest describes into a sparse file, in place whole and durable or not at all.
      *
-     * @throws CorruptChunkException when a chunk is not what the manifest says
+     * @throws IOException also when a chunk is not what the manifest says
      */
     public static void materialise(Manifest manifest, ChunkSource source, Path target) throws IOException {
-        NativeBuffer buffer = new NativeBuffer(1 << 16);
-        AtomicFile.write(target, file -> {
-            file.truncate(manifest.sizeBytes());
-            for (int i = 0; i < manifest.count(); i++) {
-                ChunkId id = manifest.id(i);
-                byte[] raw = source.fetch(id);
-                if (raw.length != manifest.length(i) || !Blake3.hash(raw).equals(id)) {
-                    throw new CorruptChunkException("chunk " + id + " is not the " + manifest.length(i)
-                            + " bytes that the manifest has at " + manifest.offset(i));
-                }
-                NativeBuffer.copy(raw, 0, buffer.address(), raw.length);
-                file.write(manifest.offset(i), buffer.address(), raw.length);
+        ChunkReader checked = source instanceof ChunkTier tier ? tier : (id, length, address) -> {
+            byte[] raw = source.fetch(id);
+            if (raw.length != length || !Blake3.hash(raw).equals(id)) {
+                throw new CorruptChunkException("chunk " + id + " is not the " + length + " bytes that the manifest has");
             }
-        });
+            NativeBuffer.copy(raw, 0, address, length);
+        };
+        int threads = source instanceof ChunkTier ? Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors()) : 1;
+        AtomicFile.write(target, file -> new ImageExporter(checked, threads).export(manifest, file, Progress.NONE));
     }
 }

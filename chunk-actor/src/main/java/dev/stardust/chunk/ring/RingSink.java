@@ -1,5 +1,7 @@
 package dev.stardust.chunk.ring;
 
+import java.util.Optional;
+import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
@@ -81,7 +83,7 @@ final class RingSink implements ChunkSink {
                     ? node.store().put(id, raw)
                     : node.store().put(keep(ChunkCodec.encode(id, raw, zstdLevel)));
         }
-        Item item = new Item(keep(ChunkCodec.encode(id, raw, zstdLevel)));
+        Item item = new Item(stored(id, raw));
         int added = mine ? node.store().put(item.chunk) : 0;
         int length = item.chunk.bytes().remaining();
         flushUntil(() -> waitingBytes == 0 || waitingBytes + length <= MAX_WAITING_BYTES);
@@ -108,6 +110,19 @@ final class RingSink implements ChunkSink {
     public void sync() throws IOException {
         flushUntil(waiting::isEmpty);
         node.store().sync();
+    }
+
+    /** Most of a snapshot is here already, and is not compressed again. */
+    private StoredChunk stored(ChunkId id, ByteBuffer raw) throws IOException {
+        try {
+            Optional<StoredChunk> here = node.store().getStored(id);
+            if (here.isPresent()) {
+                return here.get();
+            }
+        } catch (CorruptChunkException e) {
+            LOG.warn("storing a damaged chunk anew: {}", e.getMessage());
+        }
+        return keep(ChunkCodec.encode(id, raw, zstdLevel));
     }
 
     private static StoredChunk keep(StoredChunk chunk) {

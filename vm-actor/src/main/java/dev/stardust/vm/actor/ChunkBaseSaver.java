@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -153,7 +155,11 @@ public final class ChunkBaseSaver implements BaseSaver {
                         ErrorCode.CONFLICT, "VM " + vm.name() + " is being moved: try again once that is over"))
                 : ahead(vm, machine, how)
                         .thenCompose(done -> moment.last().get())
-                        .thenCompose(done -> export(vm, machine, moment, how));
+                        .thenCompose(done -> export(vm, machine, moment, how))
+ .handle((exported, failure) -> machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT)
+     .exceptionally(ofOlderWorker -> null)
+     .thenCompose(done -> failure == null ? CompletableFuture.completedStage(exported) : CompletableFuture.<Kept>failedStage(failure)))
+ .thenCompose(stage -> stage);
         return kept.whenComplete((done, failure) -> {
                     copying.remove(vm.name(), going);
                     going.complete(null);
@@ -259,14 +265,14 @@ public final class ChunkBaseSaver implements BaseSaver {
                                         .layers(),
                                 0)))
                 .handle((kept, failure) -> machine.resume()
-                        .thenCompose(runs -> moment.goesOn().get())
-                        .thenApply(runs -> {
+                        .thenApply(runs -> TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - began))
+.thenCompose(pausedUs -> moment.goesOn().get().thenApply(told -> pausedUs))
+.thenApply(pausedUs -> {
                             if (failure != null) {
                                 throw new IllegalStateException(
                                         "the VM could not be written out: " + failure.getMessage(), failure);
                             }
-                            long pausedUs = TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - began);
-                            return new Kept(kept.folder(), kept.state(), kept.layers(), pausedUs);
+                                                        return new Kept(kept.folder(), kept.state(), kept.layers(), pausedUs);
                         }))
                 .thenCompose(stage -> stage);
     }
@@ -445,7 +451,9 @@ public final class ChunkBaseSaver implements BaseSaver {
         long length = (long) memoryMib << 20;
         int fd = Libc.open(kept.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
         try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
-            return PageRuns.store(mapped.address(), length, sink, THREADS);
+            DirtyBitmap data = DirtyBitmap.forBytes(length);
+TouchedPages.ofFile(fd, length, data);
+return PageRuns.store(mapped.address(), length, data::get, sink, THREADS);
         } finally {
             Libc.C.close(fd);
         }

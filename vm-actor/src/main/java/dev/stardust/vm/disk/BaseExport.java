@@ -1,5 +1,6 @@
 package dev.stardust.vm.disk;
 
+import java.util.concurrent.ConcurrentHashMap;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.machine.LocalMachine;
@@ -32,13 +33,24 @@ public final class BaseExport {
     /** Writes RAM into the {@code folder} that it is asked for and freezes disks. */
     public static final String OP = "base.export";
 
+    /** Lets go of what these took, once the guest runs again. */
+    public static final String DONE = "base.done";
+
     /** Says to {@link #OP} that RAM is not wanted; a worker of an older version writes it all the same. */
     public static final String DISKS_ALONE = "disksAlone";
 
     /** File name of the RAM, sparse, as long as the RAM. */
     public static final String MEMORY = "memory";
 
-    private BaseExport() {}
+    private static final Reply NO_LAYERS = new Reply(new int[0]);
+
+    private final HostedMachine vm;
+    private volatile MemoryRounds rounds;
+    private volatile boolean ends;
+
+    private BaseExport(HostedMachine vm) {
+        this.vm = vm;
+    }
 
     /**
      * What was done.
@@ -48,79 +60,89 @@ public final class BaseExport {
      */
     public record Reply(int[] layers) {}
 
-    /** The operation for a worker. */
+    /** The operations for a worker. */
     public static Map<String, WorkerOp> ops() {
-        return Map.of(
-                OP,
-                op(args -> args.path(DISKS_ALONE).asBoolean()
-                        ? (vm, folder, ends) -> freeze(vm, folder)
-                        : BaseExport::export),
-                AHEAD,
-                op(args -> BaseExport::ahead));
+        Map<HostedMachine, BaseExport> all = new ConcurrentHashMap<>();
+        return Map.of(OP, op(all, BaseExport::export), AHEAD, op(all, BaseExport::ahead), DONE, op(all, (export, args) -> export.done()));
     }
 
     @FunctionalInterface
     private interface Work {
-        /** @param ends whether the machine is about to end */
-        Reply into(HostedMachine vm, Path folder, BooleanSupplier ends) throws IOException;
+        Reply of(BaseExport export, JsonNode args) throws IOException;
     }
 
     /** The machine's memory stays for as long as it is read, which ends soon when the machine is to end. */
-    private static WorkerOp op(Function<JsonNode, Work> work) {
+    private static WorkerOp op(Map<HostedMachine, BaseExport> all, Work work) {
         return (args, vm, events) -> {
-            AtomicBoolean ends = new AtomicBoolean();
-            CompletableFuture<Void> over = new CompletableFuture<>();
-            boolean lives = vm.beforeDestroy(() -> {
-                ends.set(true);
-                return over;
+            BaseExport export = all.computeIfAbsent(vm, first -> {
+                BaseExport made = new BaseExport(vm);
+                if (!vm.beforeDestroy(() -> CompletableFuture.runAsync(made::end).whenCompleteAsync((done, failure) -> all.remove(vm)))) {
+                    throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is being destroyed");
+                }
+                return made;
             });
-            if (!lives) {
-                throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is being destroyed");
-            }
-            return CompletableFuture.supplyAsync(() -> {
-                        try {
-                            Path folder = Path.of(args.path("folder").asText());
-                            return WorkerCodec.toTree(work.apply(args).into(vm, folder, ends::get));
-                        } catch (IOException e) {
-                            throw WorkerException.of("cannot write VM " + vm.name() + " out", e);
-                        }
-                    })
-                    .whenComplete((done, failure) -> over.complete(null));
+            return CompletableFuture.supplyAsync(() -> export.work(work, args));
         };
     }
 
-    /** The file has its name once it is whole: what is no more than begun would be taken for memory that is zero. */
-    private static Reply ahead(HostedMachine vm, Path folder, BooleanSupplier ends) throws IOException {
-        Files.createDirectories(folder);
-        GuestMemory memory = vm.machineAs(LocalMachine.class).memory();
-        DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
-        if (vm.spec().base() == null) {
-            memory.addTouched(pages); // To read the others would take memory for them.
-        } else {
-            pages.setAll();
-        }
-        Path begun = folder.resolve(MEMORY + "-" + UUID.randomUUID());
+    private synchronized JsonNode work(Work work, JsonNode args) {
         try {
-            MemoryCopy.into(begun, memory, pages, ends);
-            Files.move(begun, folder.resolve(MEMORY), StandardCopyOption.REPLACE_EXISTING);
-        } finally {
-            Files.deleteIfExists(begun);
+            if (ends) {
+                throw new IOException("it ended meanwhile");
+            }
+            return WorkerCodec.toTree(work.of(this, args));
+        } catch (IOException e) {
+            done();
+            throw WorkerException.of("cannot write VM " + vm.name() + " out", e);
         }
-        return new Reply(new int[0]);
     }
 
-    private static Reply export(HostedMachine vm, Path folder, BooleanSupplier ends) throws IOException {
-        if (!Files.exists(folder.resolve(MEMORY))) {
-            ahead(vm, folder, ends);
+    private void end() {
+        ends = true;
+        MemoryRounds underWay = rounds;
+        if (underWay != null) {
+            underWay.abandon();
         }
-        GuestMemory memory = vm.machineAs(LocalMachine.class).memory();
-        DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
-        memory.addTouched(pages);
-        MemoryCopy.into(folder.resolve(MEMORY), memory, pages, ends);
-        return freeze(vm, folder);
+        done();
     }
 
-    private static Reply freeze(HostedMachine vm, Path folder) throws IOException {
+    private Reply ahead(JsonNode args) throws IOException {
+        done(); // With what a node left that died.
+        rounds = begin(args);
+        rounds.ahead();
+        return NO_LAYERS;
+    }
+
+    private Reply export(JsonNode args) throws IOException {
+        if (args.path(DISKS_ALONE).asBoolean()) {
+            return freeze(folder(args));
+        }
+        if (rounds == null) {
+            rounds = begin(args);
+        }
+        rounds.finish();
+        return freeze(folder(args));
+    }
+
+    private MemoryRounds begin(JsonNode args) throws IOException {
+        Path file = Files.createDirectories(folder(args)).resolve(MEMORY);
+        return new MemoryRounds(vm.machineAs(LocalMachine.class), vm.spec().base() != null, file);
+    }
+
+    private synchronized Reply done() {
+        MemoryRounds over = rounds;
+        rounds = null;
+        if (over != null) {
+            over.close();
+        }
+        return NO_LAYERS;
+    }
+
+    private static Path folder(JsonNode args) {
+        return Path.of(args.path("folder").asText());
+    }
+
+    private Reply freeze(Path folder) throws IOException {
         Files.createDirectories(folder);
         List<MachineDisk> disks = DiskOps.writable(vm);
         int[] layers = new int[disks.size()];

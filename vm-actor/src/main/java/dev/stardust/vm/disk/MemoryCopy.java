@@ -1,5 +1,8 @@
 package dev.stardust.vm.disk;
 
+import java.nio.file.Files;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import java.util.stream.LongStream;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
@@ -13,87 +16,81 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 
-/** Makes a file the same as a guest's RAM: what the file has already is not written. */
-final class MemoryCopy {
-    /** So many pages are compared at once. */
-    private static final int BATCH = 16;
+/** Makes a new file the same as a guest's RAM, round by round: what the file has already is not written, and zero pages stay holes. */
+final class MemoryCopy implements AutoCloseable {
+    /** So many pages are one processor's at a time. */
+    private static final int PIECE = 256;
 
-    /** So many are one processor's at a time. */
-    private static final int PIECE = 1024;
+    private static final NativeBuffer ZERO_PAGE = new NativeBuffer(DirtyBitmap.PAGE_SIZE);
 
     private final GuestMemory memory;
-    private final long there;
     private final int fd;
-    private final BooleanSupplier ends;
+    private final MappedMemory there;
+    private final DirtyBitmap written;
     private final AtomicReference<IOException> failure = new AtomicReference<>();
 
-    private MemoryCopy(GuestMemory memory, long there, int fd, BooleanSupplier ends) {
+    MemoryCopy(Path file, GuestMemory memory) throws IOException {
         this.memory = memory;
-        this.there = there;
-        this.fd = fd;
-        this.ends = ends;
-    }
-
-    /** Pages in a row. */
-    private record Piece(long first, long count) {}
-
-    /**
-     * Copies pages, and all others that the file has something of; zero pages stay holes.
-     *
-     * @param pages those that may differ from zero; all of the file's are added
-     * @param ends whether the machine is about to end: its memory must be let go of
-     */
-    static void into(Path file, GuestMemory memory, DirtyBitmap pages, BooleanSupplier ends) throws IOException {
-        int fd = Libc.open(file.toString(), OpenFlags.READ_WRITE | OpenFlags.CREATE);
+        written = DirtyBitmap.forBytes(memory.sizeBytes());
+        Files.deleteIfExists(file);
+        fd = Libc.open(file.toString(), OpenFlags.READ_WRITE | OpenFlags.CREATE);
         try {
             Libc.check(Libc.C.ftruncate(fd, memory.sizeBytes()), "setting the size of " + file);
-            TouchedPages.ofFile(fd, memory.sizeBytes(), pages);
-            try (MappedMemory mapped = MappedMemory.readOnly(fd, memory.sizeBytes())) {
-                new MemoryCopy(memory, mapped.address(), fd, ends).copy(pages);
-            }
-        } finally {
+            there = MappedMemory.readOnly(fd, memory.sizeBytes());
+        } catch (RuntimeException e) {
             Libc.C.close(fd);
+            throw e;
         }
     }
 
-    /** By all processors: the guest may stand still meanwhile. Nothing is left running when it fails. */
-    private void copy(DirtyBitmap pages) throws IOException {
-        List<Piece> pieces = new ArrayList<>();
-        pages.forEachRun((first, count) -> {
-            for (long page = first; page < first + count; page += PIECE) {
-                pieces.add(new Piece(page, Math.min(PIECE, first + count - page)));
-            }
-        });
-        pieces.parallelStream().forEach(this::copy);
+    /** Copies these pages by all processors: the guest may stand still meanwhile. Nothing is left running when it fails. */
+    void copy(DirtyBitmap pages) throws IOException {
+        LongStream.range(0, (pages.pages() + PIECE - 1) / PIECE)
+                .parallel()
+                .filter(piece -> failure.get() == null)
+                .forEach(piece -> copy(pages, piece * PIECE, Math.min(pages.pages(), (piece + 1) * PIECE)));
         if (failure.get() != null) {
             throw failure.get();
         }
     }
 
-    private void copy(Piece piece) {
-        long end = piece.first() + piece.count();
-        for (long page = piece.first(); page < end && failure.get() == null; page += BATCH) {
-            if (ends.getAsBoolean()) {
-                failure.compareAndSet(null, new IOException("the VM ended meanwhile"));
-                return;
+    private void copy(DirtyBitmap pages, long from, long end) {
+        for (long page = from; page < end; page++) {
+            long first = page;
+            while (page < end && pages.get(page) && differs(page)) {
+                page++;
             }
-            long bytes = Math.min(BATCH, end - page) << DirtyBitmap.PAGE_SHIFT;
-            long at = page << DirtyBitmap.PAGE_SHIFT;
-            if (Libc.C.memcmp(memory.address() + at, there + at, bytes) != 0) {
-                writeChanged(at, bytes);
+            if (page > first) {
+                write(first, page - first);
             }
         }
     }
 
-    private void writeChanged(long at, long bytes) {
-        for (long page = at; page < at + bytes; page += DirtyBitmap.PAGE_SIZE) {
-            if (Libc.C.memcmp(memory.address() + page, there + page, DirtyBitmap.PAGE_SIZE) != 0
-                    && Libc.C.pwrite(fd, memory.address() + page, DirtyBitmap.PAGE_SIZE, page)
-                            != DirtyBitmap.PAGE_SIZE) {
-                failure.compareAndSet(
-                        null, new IOException("its memory could not be written in full: is the disk full?"));
-                return;
-            }
+    /** To look at a hole of the file would take a page of memory. */
+    private boolean differs(long page) {
+        long at = page << DirtyBitmap.PAGE_SHIFT;
+        long has = written.get(page) ? there.address() + at : ZERO_PAGE.address();
+        return Libc.C.memcmp(memory.address() + at, has, DirtyBitmap.PAGE_SIZE) != 0;
+    }
+
+    /** Not through the mapping, where a full disk would be a signal. */
+    private void write(long first, long count) {
+        long at = first << DirtyBitmap.PAGE_SHIFT;
+        long bytes = count << DirtyBitmap.PAGE_SHIFT;
+        written.setRange(first, count);
+        if (Libc.C.pwrite(fd, memory.address() + at, bytes, at) != bytes) {
+            fail("its memory could not be written in full: is the disk full?");
         }
+    }
+
+    /** Ends a round that is under way soon, and lets all later ones fail; for any thread. */
+    void fail(String why) {
+        failure.compareAndSet(null, new IOException(why));
+    }
+
+    @Override
+    public void close() {
+        there.close();
+        Libc.C.close(fd);
     }
 }

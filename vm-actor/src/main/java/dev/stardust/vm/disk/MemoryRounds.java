@@ -1,0 +1,87 @@
+package dev.stardust.vm.disk;
+
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import java.nio.file.Path;
+import java.io.IOException;
+import dev.stardust.hypervisor.machine.LocalMachine;
+
+/** A guest's RAM on its way into a file, by the log of written pages that migrations go by. */
+final class MemoryRounds implements AutoCloseable {
+    private static final int MOST_ROUNDS = 4;
+
+    /** Written in about a millisecond. */
+    private static final int FEW_PAGES = 256;
+
+    private final LocalMachine machine;
+    private final boolean ofBase;
+    private final MemoryCopy file;
+    private final DirtyBitmap pages;
+    private boolean logs;
+    private boolean whole;
+
+    /** @param ofBase whether pages that it has not touched may hold something */
+    MemoryRounds(LocalMachine machine, boolean ofBase, Path target) throws IOException {
+        this.machine = machine;
+        this.ofBase = ofBase;
+        pages = DirtyBitmap.forBytes(machine.memory().sizeBytes());
+        file = new MemoryCopy(target, machine.memory());
+    }
+
+    /** While the guest runs: all of it, and then what it wrote meanwhile for as long as that becomes much less. */
+    void ahead() throws IOException {
+        machine.startDirtyLog();
+        logs = true;
+        machine.collectDirty(pages);
+        copyAll();
+        // Once more maps the file, which would else be done while the guest stands still.
+        machine.collectDirty(pages);
+        machine.memory().addTouched(pages);
+        long copied = copy();
+        long before = Long.MAX_VALUE;
+        for (int round = 0; round < MOST_ROUNDS && copied > FEW_PAGES && copied < before / 2; round++) {
+            before = copied;
+            machine.collectDirty(pages);
+            copied = copy();
+        }
+        whole = true;
+    }
+
+    /** While it stands still: the rest. */
+    void finish() throws IOException {
+        if (whole) {
+            machine.collectDirty(pages);
+            copy();
+        } else {
+            copyAll();
+        }
+    }
+
+    private void copyAll() throws IOException {
+        if (ofBase) {
+            pages.setAll();
+        } else {
+            machine.memory().addTouched(pages); // To read the others would take memory for them.
+        }
+        copy();
+    }
+
+    private long copy() throws IOException {
+        long count = pages.cardinality();
+        file.copy(pages);
+        pages.clear();
+        return count;
+    }
+
+    /** Ends a round that is under way soon; for any thread. */
+    void abandon() {
+        file.fail("it ended meanwhile");
+    }
+
+    @Override
+    public void close() {
+        file.close();
+        if (logs) {
+            machine.stopDirtyLog();
+        }
+    }
+}
