@@ -114,7 +114,6 @@ void boot_follow(int proc) {
 static void tidy_later(int first_root) {
     pid_t pid = fork();
     if (pid == 0) {
-        root_grow_late();
         int folder = openat(first_root, "modules", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (folder >= 0) {
             modules_for_later(folder);
@@ -182,6 +181,7 @@ static bool boot_own(char **arguments, char **variables) {
     } else {
         begin_system();
     }
+    root_grow_late();
     tidy_later(first_root);
     close(first_root);
     close(program);

@@ -76,8 +76,9 @@ bool root_mount(void) {
 }
 
 void root_grow_late(void) {
-    if (cmdline_word("stardust.grow") != NULL && cmdline_word("stardust.lazy") != NULL) {
+    if (cmdline_word("stardust.grow") != NULL && cmdline_word("stardust.lazy") != NULL && fork() == 0) {
         grow(path, "/");
+        _exit(0);
     }
 }
 

@@ -8,7 +8,7 @@
 bool root_mount(void);
 /* Makes it the root of this process, with /dev, /proc and /sys. */
 bool root_switch(void);
-/* After the switch: lets it take all of its disk, if that was put off. */
+/* After the switch: has a child let it take all of its disk, if that was put off. */
 void root_grow_late(void);
 /* Deletes all there is in a filesystem in memory below that folder, and nothing of another filesystem. */
 void root_free(int folder);

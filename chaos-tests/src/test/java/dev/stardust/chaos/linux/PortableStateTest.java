@@ -91,7 +91,9 @@ class PortableStateTest {
         for (int i = 0; i < 2; i++) {
             pair.cli().run("deploy", file.toString()).ok();
             pair.shell("quick", "until grep -q virtio_rng /proc/modules; do sleep 0.2; done; ip address | grep 10.0.2.15");
-            assertTrue(Long.parseLong(pair.shell("quick", "df -m / | awk 'END {print $2}'").strip()) > 9_000, "its root has grown");
+            pair.shell("quick", "until [ $(df -m / | awk 'END {print $2}') -gt 9000 ]; do sleep 0.2; done");
+String newestFirst = pair.shell("quick", "cat /proc/modules");
+assertTrue(newestFirst.indexOf("virtio_rng ") < newestFirst.indexOf("overlay "), newestFirst);
             assertTrue(boots.add(pair.shell("quick", "dmesg | grep 'Run /init'")), "it has booted itself");
             pair.remove("quick");
         }

@@ -9,10 +9,10 @@ import java.net.URI;
 import java.util.regex.Pattern;
 
 /**
- * Where a registry may lead whoever asks it for an image, by redirects, by where it has logins checked and by where it takes
+ * Where a registry or a web server may lead whoever asks it, by redirects, by where it has logins checked and by where it takes
  * uploads: never from TLS to none, and no further inside than it is itself, since its node may reach what the registry may not.
  */
-final class Leading {
+public final class Leading {
     private static final Pattern NUMBERS = Pattern.compile("[0-9.]+|\\[.*]");
 
     /** Below these everybody can have a domain. */
@@ -25,18 +25,28 @@ final class Leading {
 
     /** The address that a registry names at another. */
     static URI follow(Source registry, URI from, String to) throws IOException {
+ return follow("the registry " + registry.host(), registry.address(""), from, to);
+ }
+
+ /**
+  * The address that a server names at another.
+  *
+  * @param asked the address that its user gave
+  * @throws ClusterException REFUSED where it may not lead
+  */
+ public static URI follow(String server, URI asked, URI from, String to) throws IOException {
         URI target;
         try {
             target = from.resolve(to);
         } catch (IllegalArgumentException e) {
-            throw refused(registry, to, "which is no address");
+            throw refused(server, to, "which is no address");
         }
         boolean safe = "https".equalsIgnoreCase(target.getScheme())
-                || (registry.plain() && "http".equalsIgnoreCase(target.getScheme()));
+                || ("http".equalsIgnoreCase(asked.getScheme()) && "http".equalsIgnoreCase(target.getScheme()));
         if (!safe || target.getHost() == null || target.getUserInfo() != null) {
-            throw refused(registry, to, "and only HTTPS is followed");
+            throw refused(server, to, "and only HTTPS is followed");
         }
-        String own = registry.address("").getHost();
+        String own = asked.getHost();
         if (!target.getHost().equalsIgnoreCase(own)) {
             int deepest = NEVER;
             for (InetAddress address : InetAddress.getAllByName(own)) {
@@ -44,17 +54,17 @@ final class Leading {
             }
             for (InetAddress address : InetAddress.getAllByName(target.getHost())) {
                 if (!mayLead(deepest, depth(address))) {
-                    throw refused(registry, to, "an address of this network or machine that it has no business with");
+                    throw refused(server, to, "an address of this network or machine that it has no business with");
                 }
             }
         }
         return target;
     }
 
-    private static ClusterException refused(Source registry, String to, String why) {
+    private static ClusterException refused(String server, String to, String why) {
         return new ClusterException(
                 ErrorCode.REFUSED,
-                "the registry " + registry.host() + " leads to " + Reference.printable(to) + ", " + why);
+                server + " leads to " + Reference.printable(to) + ", " + why);
     }
 
     static boolean mayLead(int from, int to) {

@@ -12,7 +12,7 @@ import java.util.Map;
 /** Something that takes longer than a request: clients poll it by id. Updated by one thread, read by many. */
 public final class Job {
     private final String id;
-    private final Set<CompletableFuture<Void>> waiting = ConcurrentHashMap.newKeySet();
+    private final Set<Runnable> waiting = ConcurrentHashMap.newKeySet();
     private volatile long done;
     private volatile long total;
     private volatile Object result = Map.of();
@@ -56,20 +56,21 @@ wake();
     }
 
     private void wake() {
-        waiting.forEach(one -> one.complete(null));
+        waiting.forEach(Runnable::run);
     }
 
     /** How it stands as soon as it has ended, or after so long. */
     CompletionStage<Api.JobState> showWithin(long ms) {
         CompletableFuture<Void> due = new CompletableFuture<>();
-        waiting.add(due);
+        Runnable wake = () -> due.complete(null);
+waiting.add(wake);
         if (ms == 0 || ended()) {
-            waiting.remove(due);
+            waiting.remove(wake);
             return CompletableFuture.completedStage(show());
         }
         // Not on the thread that ends the job, nor on the one of all timers: the answer is written to a socket.
         return due.completeOnTimeout(null, ms, TimeUnit.MILLISECONDS).thenApplyAsync(now -> {
-            waiting.remove(due);
+            waiting.remove(wake);
             return show();
         });
     }

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Nodes;
+import java.net.ConnectException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,13 +30,23 @@ final class NodeOptions {
         return new ApiClient(address, token());
     }
 
-    /** Whether one is named, or has ever run here with the usual data folder. */
+    /** Whether one is named, is at the usual port, or has ever run here with the usual data folder. */
     boolean isKnown() {
         return node != null
                 || tokenFile != null
                 || System.getenv("STARDUST_NODE") != null
                 || System.getenv("STARDUST_TOKEN_FILE") != null
-                || !Files.notExists(defaultTokenFile());
+                || !Files.notExists(defaultTokenFile())
+ || listens();
+    }
+
+    private boolean listens() {
+        try {
+            client().ask(Nodes.SELF, null);
+            return true;
+        } catch (CliException e) {
+            return !(e.getCause() instanceof ConnectException);
+        }
     }
 
     private String token() {

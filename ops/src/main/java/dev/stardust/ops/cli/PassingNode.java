@@ -20,7 +20,8 @@ import java.util.concurrent.locks.LockSupport;
 final class PassingNode {
     private static final int START_MS = 120_000;
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final String SIGNERS = "trusted-signers";
+    private static final long REST_NS = TimeUnit.SECONDS.toNanos(5);
+private static final String SIGNERS = "trusted-signers";
 
     private final PrintWriter err;
     private final LocalCluster cluster;
@@ -80,7 +81,7 @@ throw e;
     /** Not until they are at rest: such a one may be started or packed yet. */
     private void awaitRemoved(ApiClient client) {
         Map<String, String> states = new HashMap<>();
-        for (Vms.Vm[] vms = client.ask(Vms.LIST, null); vms.length > 0; vms = client.ask(Vms.LIST, null)) {
+        for (Vms.Vm[] vms = vms(client); vms.length > 0; vms = vms(client)) {
             for (Vms.Vm vm : vms) {
                 if (!vm.state().equals(states.put(vm.name(), vm.state())) && RestStates.has(vm.state())) {
                     err.println(Printable.of("stardust: " + vm.name() + " is " + vm.state() + ". " + Objects.toString(vm.reason(), "")).strip());
@@ -88,6 +89,31 @@ throw e;
                 }
             }
             LockSupport.parkNanos(LOOK_NS);
+        }
+    }
+
+    /** VMs outlive a node that is busy or dies, and so must their data. */
+    private Vms.Vm[] vms(ApiClient client) {
+        while (!ended) {
+            try {
+                return client.ask(Vms.LIST, null);
+            } catch (CliException e) {
+                revive();
+                LockSupport.parkNanos(REST_NS);
+            }
+        }
+        return new Vms.Vm[0];
+    }
+
+    private synchronized void revive() {
+        if (!ended && LocalCluster.nodeProcesses(node).isEmpty()) {
+            try {
+                cluster.start(node);
+                err.println("stardust: its node died and is started again: see " + node.data().resolve("node.log"));
+            } catch (IOException e) {
+                err.println("stardust: its node died and cannot be started yet: " + e.getMessage());
+            }
+            err.flush();
         }
     }
 

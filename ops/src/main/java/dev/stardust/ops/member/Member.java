@@ -420,7 +420,7 @@ this.workerMain = workerMain;
     }
 
     /** Asks the host where a VM is; fails if there is no such VM, or its host cannot be asked. */
-    <R> CompletionStage<R> askHostOf(
+    public <R> CompletionStage<R> askHostOf(
             String vm, Duration timeout, String what, Function<ActorRef<R>, HostActor.Command> message) {
         return catalog.shown().thenCompose(picture -> hostDesk().ask(picture.requireAlive(vm), timeout, what, message));
     }

@@ -83,7 +83,7 @@ public record Settings(
     private static final int MAX_PORT_BASE = 65_535 - 3;
     private static final MigrationLimits MIGRATION = MigrationLimits.defaults();
 
-    Settings {
+    public Settings {
         if (!name.matches("[a-z0-9-]{1,40}")) {
             throw usage("--name must be 1 to 40 of a-z, 0-9 and -, not '" + name + "'");
         }

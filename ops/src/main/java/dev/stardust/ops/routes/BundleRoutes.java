@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.FileWork;
@@ -44,9 +45,11 @@ import java.util.function.Supplier;
 
 /** VMs on their way into files and out of them. Who asks writes the files: keys to sign with and passwords never come here. */
 final class BundleRoutes {
-    private static final String SIGNERS = "trusted-signers";
+    private static final int MOST_DOWNLOADS = 4;
+private static final String SIGNERS = "trusted-signers";
 
-    private final Settings settings;
+    private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
+private final Settings settings;
     private final UploadFolder uploads;
     private final Supplier<Member> node;
     private final DeploymentRoutes deployments;
@@ -103,7 +106,10 @@ final class BundleRoutes {
                     "the memory of " + request.of() + " may have its secrets in it (" + String.join(", ", vm.secrets())
                             + "): add --encrypt, or leave the memory out by --disk-only");
         }
-        return new Contents(Json.tree(vm));
+        if (saved.extras().volumes().stream().anyMatch(volume -> volume.content() == null)) {
+ throw new ClusterException(ErrorCode.REFUSED, request.of() + " has a volume that was never made: start the VM once first");
+}
+return new Contents(Json.tree(vm));
     }
 
     private CompletionStage<Chunks> chunks(byte[] asked) {
@@ -119,7 +125,7 @@ final class BundleRoutes {
         String path = readable(request.path());
         return member.catalog()
                 .shown()
-                .thenCompose(picture -> member.withFiles(() -> {
+                .thenCompose(picture -> reading(path, () -> {
                             try (BundleFile file = BundleFile.open(path)) {
                                 Signer known = file.signerOf(signers());
                                 PackedVm vm = contents(file, request.key()).vm();
@@ -135,6 +141,17 @@ final class BundleRoutes {
                                                         + ": it boots from its disks"));
                             }
                         }));
+    }
+
+    /** A web server may take long, and keeps none of the threads that VMs are started by. */
+    private <T> CompletionStage<T> reading(String where, FileWork<T> work) {
+        return !BundleFile.isOnWeb(where)
+                ? node.get().withFiles(work)
+                : downloads.run(() -> CompletableFuture.supplyAsync(() -> FileWork.done(work), download -> {
+                    Thread thread = new Thread(download, "bundle-download");
+                    thread.setDaemon(true);
+                    thread.start();
+                }));
     }
 
     private String readable(String where) {
@@ -224,7 +241,7 @@ uploads.forget(Path.of(path));
         String path = readable(request.path());
         return member.catalog()
                 .current()
-                .thenCompose(picture -> member.withFiles(() -> {
+                .thenCompose(picture -> reading(path, () -> {
                             try (BundleFile file = BundleFile.open(path)) {
                                 requireTrust(file, request);
                                 BundleContents contents = contents(file, request.key());

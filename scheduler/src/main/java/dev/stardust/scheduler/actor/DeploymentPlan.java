@@ -119,8 +119,9 @@ public final class DeploymentPlan {
         }
         requireItsFolders(wanted, before, place);
         if (options.freshDisks().contains(name)) {
-            requireOwnVolumes(wanted, before);
-            return changed(before, wanted, place, SpecChange.differences(before.spec(), wanted.spec()), true, false);
+            VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
+requireOwnVolumes(fresh, before);
+return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
         }
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
@@ -151,6 +152,13 @@ public final class DeploymentPlan {
                                 + " 'stardust volume rm " + volume.name() + "'");
             }
         }
+    }
+
+    /** A fresh disk leaves volumes as they are; a snapshot's memory fits them no more, so the VM boots. */
+    private VmEntry keepingVolumes(VmEntry wanted) {
+        List<VolumeMount> all = wanted.spec().extras().volumes();
+        List<VolumeMount> kept = all.stream().map(volume -> overwrites(volume) ? volume.now(null) : volume).toList();
+        return kept.equals(all) ? wanted : wanted.with(wanted.spec().booting().withVolumes(kept));
     }
 
     /** Only what a VM writes to is kept before it goes back; and a snapshot from a file may name any volume. */

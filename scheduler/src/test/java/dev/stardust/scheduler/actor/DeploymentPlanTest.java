@@ -363,7 +363,10 @@ final class DeploymentPlanTest {
         Function<VmEntry, DeploymentPlan> back = vm -> DeploymentPlan.of(
                 now, "", List.of(vm.with(vm.spec().withVolumes(List.of(data.now("aa"))))), DeployOptions.back(vm.spec().name()));
         assertEquals(List.of(VmChange.Kind.RESTART), kinds(back.apply(writer)));
-        for (VmEntry stranger : vms.subList(1, 3)) {
+        VmEntry saved = writer.with(writer.spec().withVolumes(List.of(data.now("aa"))));
+DeploymentPlan fresh = DeploymentPlan.of(now, "d", List.of(saved), new DeployOptions(false, Set.of("w")));
+assertEquals(List.of(data), fresh.steps().get(0).entry().spec().extras().volumes(), "a fresh disk is no way back");
+for (VmEntry stranger : vms.subList(1, 3)) {
             String why = assertThrows(ClusterException.class, () -> back.apply(stranger)).getMessage();
             assertTrue(why.contains("would overwrite the volume data"), why);
         }

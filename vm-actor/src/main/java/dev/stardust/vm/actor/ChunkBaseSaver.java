@@ -156,8 +156,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                 : ahead(vm, machine, how)
                         .thenCompose(done -> moment.last().get())
                         .thenCompose(done -> export(vm, machine, moment, how))
- .handle((exported, failure) -> machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT)
-     .exceptionally(ofOlderWorker -> null)
+ .handle((exported, failure) -> letGo(machine)
      .thenCompose(done -> failure == null ? CompletableFuture.completedStage(exported) : CompletableFuture.<Kept>failedStage(failure)))
  .thenCompose(stage -> stage);
         return kept.whenComplete((done, failure) -> {
@@ -166,6 +165,11 @@ public final class ChunkBaseSaver implements BaseSaver {
                 })
                 .thenComposeAsync(exported -> secured(vm.spec(), machine, exported), blocking)
                 .whenComplete((done, failure) -> moment.safe().run());
+    }
+
+    /** Has its worker let go of what it took to write its memory out. */
+    static CompletionStage<?> letGo(RemoteMachine machine) {
+        return machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT).exceptionally(ofOlderWorker -> null);
     }
 
     private static CompletableFuture<Void> turn(String vm, CompletableFuture<Void> before) {

@@ -1,5 +1,8 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.Set;
+import dev.stardust.chunk.oci.Leading;
 import java.util.regex.Matcher;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
@@ -18,11 +21,15 @@ final class WebBytes implements BundleBytes {
     private static final int MOST_PORT = 65_535;
     private static final int CONNECT_MS = 10_000;
     private static final int READ_MS = 15_000;
+    private static final long LONGEST_READ_NS = TimeUnit.MINUTES.toNanos(3);
+    private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
+    private static final int MOST_REDIRECTS = 5;
     private static final int TRIES = 3;
     private static final long REST_NS = TimeUnit.MILLISECONDS.toNanos(300);
 
     private final URI address;
     private long size = -1;
+    private long beganNs = System.nanoTime();
     private long windowAt;
     private byte[] window;
 
@@ -51,6 +58,7 @@ final class WebBytes implements BundleBytes {
 
     @Override
     public byte[] read(long at, int length) throws IOException {
+        beganNs = System.nanoTime();
         byte[] bytes = new byte[length];
         for (int done = 0; done < length; ) {
             long next = at + done;
@@ -71,14 +79,13 @@ final class WebBytes implements BundleBytes {
     /** From there on so many bytes, or fewer, but one at least. */
     private byte[] fetch(long at, int most) throws IOException {
         for (int tried = 1; ; tried++) {
-            HttpURLConnection http = (HttpURLConnection) address.toURL().openConnection();
             try {
-                return ask(http, at, most);
+                return follow(at, most);
+            } catch (BundleException e) {
+                throw e;
+            } catch (ClusterException | IllegalArgumentException e) {
+                throw new BundleException(e.getMessage(), e);
             } catch (IOException e) {
-                http.disconnect();
-                if (e instanceof BundleException) {
-                    throw e;
-                }
                 if (tried == TRIES) {
                     throw new BundleException(
                             "cannot read " + this + " (" + String.valueOf(e.getMessage()).replaceAll("\\p{Cntrl}", "?")
@@ -90,12 +97,37 @@ final class WebBytes implements BundleBytes {
         }
     }
 
-    private byte[] ask(HttpURLConnection http, long at, int most) throws IOException {
+    private byte[] follow(long at, int most) throws IOException {
+        URI next = address;
+        for (int led = 0; led <= MOST_REDIRECTS; led++) {
+            HttpURLConnection http = open(next, at, most);
+            try {
+                if (!REDIRECTS.contains(http.getResponseCode()) || http.getHeaderField("Location") == null) {
+                    return part(http, at, most);
+                }
+                String to = http.getHeaderField("Location");
+                http.disconnect();
+                next = Leading.follow("the server of " + this, address, next, to);
+            } catch (IOException e) {
+                http.disconnect();
+                throw e;
+            }
+        }
+        throw new BundleException("the server of " + this + " leads on and on: check the address");
+    }
+
+    private static HttpURLConnection open(URI where, long at, int most) throws IOException {
+        HttpURLConnection http = (HttpURLConnection) where.toURL().openConnection();
+        http.setInstanceFollowRedirects(false);
         http.setConnectTimeout(CONNECT_MS);
         http.setReadTimeout(READ_MS);
         http.setRequestProperty("Range", "bytes=" + at + "-" + (at + most - 1));
         http.setRequestProperty("Accept", "*/*");
         http.setRequestProperty("Accept-Encoding", "identity");
+        return http;
+    }
+
+    private byte[] part(HttpURLConnection http, long at, int most) throws IOException {
         requirePart(http.getResponseCode());
         Matcher range = RANGE.matcher(String.valueOf(http.getHeaderField("Content-Range")));
         long length = range.matches() && Long.parseLong(range.group(1)) == at
@@ -110,9 +142,16 @@ final class WebBytes implements BundleBytes {
         }
         size = total;
         try (InputStream in = http.getInputStream()) {
-            byte[] bytes = in.readNBytes((int) length);
-            if (bytes.length < length) {
-                throw new EOFException("the answer broke off");
+            byte[] bytes = new byte[(int) length];
+            for (int done = 0; done < length; ) {
+                int n = in.read(bytes, done, bytes.length - done);
+                if (n < 0) {
+                    throw new EOFException("the answer broke off");
+                }
+                if (System.nanoTime() - beganNs > LONGEST_READ_NS) {
+                    throw new BundleException("the server of " + this + " is too slow: download the file");
+                }
+                done += n;
             }
             return bytes;
         }
@@ -126,9 +165,7 @@ final class WebBytes implements BundleBytes {
             throw new BundleException("the server of " + this + " sends no parts of files (ranges): download the file");
         }
         if (status != HttpURLConnection.HTTP_PARTIAL) {
-            // Java follows no way from http to https, nor back.
-            throw new BundleException("the server of " + this + " answers " + status + ": check the address"
-                    + (status < HttpURLConnection.HTTP_BAD_REQUEST ? ", and whether it begins with https" : ""));
+            throw new BundleException("the server of " + this + " answers " + status + ": check the address");
         }
     }
 

@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import a root without a kernel with --boot"));
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.catalog.ResolvedSpec.Sizes;

@@ -91,7 +91,7 @@ public final class BaseExport {
                 throw new IOException("it ended meanwhile");
             }
             return WorkerCodec.toTree(work.of(this, args));
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) {
             done();
             throw WorkerException.of("cannot write VM " + vm.name() + " out", e);
         }
@@ -117,7 +117,8 @@ public final class BaseExport {
         if (args.path(DISKS_ALONE).asBoolean()) {
             return freeze(folder(args));
         }
-        if (rounds == null) {
+        if (rounds == null || rounds.isFinished()) {
+done();
             rounds = begin(args);
         }
         rounds.finish();

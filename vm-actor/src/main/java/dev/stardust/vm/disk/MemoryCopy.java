@@ -83,6 +83,11 @@ final class MemoryCopy implements AutoCloseable {
         }
     }
 
+    /** Adds the pages that the file has. */
+    void addWritten(DirtyBitmap pages) {
+        written.orInto(pages);
+    }
+
     /** Ends a round that is under way soon, and lets all later ones fail; for any thread. */
     void fail(String why) {
         failure.compareAndSet(null, new IOException(why));

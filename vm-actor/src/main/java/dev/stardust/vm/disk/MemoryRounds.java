@@ -1,5 +1,6 @@
 package dev.stardust.vm.disk;
 
+import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import java.nio.file.Path;
 import java.io.IOException;
@@ -17,7 +18,7 @@ final class MemoryRounds implements AutoCloseable {
     private final MemoryCopy file;
     private final DirtyBitmap pages;
     private boolean logs;
-    private boolean whole;
+    private boolean finished;
 
     /** @param ofBase whether pages that it has not touched may hold something */
     MemoryRounds(LocalMachine machine, boolean ofBase, Path target) throws IOException {
@@ -43,17 +44,24 @@ final class MemoryRounds implements AutoCloseable {
             machine.collectDirty(pages);
             copied = copy();
         }
-        whole = true;
     }
 
     /** While it stands still: the rest. */
     void finish() throws IOException {
-        if (whole) {
+        finished = true;
+        if (logs) {
             machine.collectDirty(pages);
+            if (!ofBase && machine instanceof QemuMachine) {
+                file.addWritten(pages); // Its log may never have seen a page that the guest has given back since.
+            }
             copy();
         } else {
             copyAll();
         }
+    }
+
+    boolean isFinished() {
+        return finished;
     }
 
     private void copyAll() throws IOException {

@@ -165,8 +165,8 @@ public final class QemuMachine implements LocalMachine {
             if (dirty == null) {
                 throw new MachineException("its writes are not being logged");
             }
-            parts.refresh();
             if (life.running()) {
+parts.refresh(); // Else its pause has.
                 dirty.look(into);
             } else {
                 dirty.all(into);

@@ -193,7 +193,10 @@ final class VmFields {
         String line = Stream.of(FastBoot.read(in), args, in.text("cmdline", "", ARGS, rule))
                 .filter(words -> !words.isEmpty())
                 .collect(Collectors.joining(" "));
-        if (line.length() > MAX_ARGS_BYTES) {
+        if (in.has("cmdline") && in.has("base")) {
+in.error("cmdline", "the kernel of a base has started already: leave this out");
+}
+if (line.length() > MAX_ARGS_BYTES) {
             in.error(args.isEmpty() ? "cmdline" : "args", "at most " + MAX_ARGS_BYTES + " bytes are allowed, these are " + line.length());
         }
         return line;

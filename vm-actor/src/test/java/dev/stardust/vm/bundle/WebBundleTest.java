@@ -58,7 +58,7 @@ class WebBundleTest {
         }
         int size = file.length + (how.equals("replaced") ? number : 0);
         http.getResponseHeaders().add("Content-Range", "bytes " + from + "-" + to + "/" + size);
-        http.getResponseHeaders().add("Location", address("good"));
+        http.getResponseHeaders().add("Location", how.equals("307") ? "file:///x" : address(how.equals("308") ? how : "good"));
         http.getResponseHeaders().add("Connection", "close");
         try (http) {
             http.sendResponseHeaders(how.matches("[0-9]+") ? Integer.parseInt(how) : 206, 0);
@@ -95,7 +95,7 @@ class WebBundleTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"200,sends no parts", "404,answers 404", "503,try again later", "elsewhere,other parts", "replaced,was replaced", "flipped,is damaged"})
+    @CsvSource({"200,sends no parts", "404,answers 404", "307,only HTTPS is followed", "308,on and on", "503,try again later", "elsewhere,other parts", "replaced,was replaced", "flipped,is damaged"})
     void whatIsWrongIsToldWithoutTheQuery(String how, String words) {
         String why = assertThrows(BundleException.class, () -> unpacked(how)).getMessage();
         assertTrue(why.contains(words) && !why.contains("secret"), why);

@@ -140,8 +140,11 @@ class KvmWorkerTest {
         beatsAfter("a", 2);
         assertEquals(1, vcpuThreads(machine.workerPid(), "a"));
 
-        await(machine.pause());
-        long beats = beats("a");
+        Exports.assertRoundsMissNothing(machine, folder("a"), () -> {
+beatsAfter("a", beats("a") + 2);
+return null;
+});
+long beats = beats("a");
         MachineState state = await(machine.saveState());
         assertTrue(state.bytes().length > 0);
         assertEquals(beats, beats("a"));

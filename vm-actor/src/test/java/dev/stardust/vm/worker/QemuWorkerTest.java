@@ -237,7 +237,7 @@ class QemuWorkerTest {
     void clonesStartFromABaseThatTheyCannotWrite() throws Exception {
         RemoteMachine first = await(workers.start(spec("first", kernel, null), true));
         until("the guest is ready", () -> serial("first").contains("ready"));
-        await(first.pause());
+        assertRoundsMissNothing(first);
         MachineState state = await(first.saveState());
         Path out = data.resolve("vms").resolve("first").resolve("base");
         await(first.request(BaseExport.OP, Map.of("folder", out.toString()), Duration.ofSeconds(LIMIT_S)));
@@ -249,15 +249,22 @@ class QemuWorkerTest {
             await(clone.restoreState(state));
             await(clone.resume());
             assertEquals(Phase.RUNNING, await(clone.status()).phase());
-        }
-        Thread.sleep(200);
+assertRoundsMissNothing(clone);
+}
         assertFalse(Arrays.mismatch(before, Files.readAllBytes(base)) >= 0, "the base has changed");
         // A page of the base that neither wrote is one for both.
         long shared = qemus("one").mapToLong(p -> sharedOf(p.pid(), base)).sum();
         assertTrue(shared > 0, "QEMU shares " + shared + " KiB of the base");
     }
 
-    /** KiB of that file's mapping that other processes have mapped too, by proc(5). */
+    private void assertRoundsMissNothing(RemoteMachine machine) throws Exception {
+Exports.assertRoundsMissNothing(machine, data.resolve("vms").resolve(machine.name()), () -> {
+Thread.sleep(500);
+return null;
+});
+}
+
+/** KiB of that file's mapping that other processes have mapped too, by proc(5). */
     private static long sharedOf(long pid, Path file) {
         try {
             String maps = Files.readString(Path.of("/proc/" + pid + "/smaps"), StandardCharsets.ISO_8859_1);

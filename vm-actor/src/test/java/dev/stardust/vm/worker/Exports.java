@@ -1,0 +1,38 @@
+package dev.stardust.vm.worker;
+
+import dev.stardust.vm.disk.BaseExport;
+import java.util.Map;
+import java.util.Arrays;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
+/** Has workers write the memory of their machines out. */
+final class Exports {
+    private static final Duration LIMIT = Duration.ofMinutes(4);
+
+    private Exports() {}
+
+    /** Memory that was copied while its guest wrote must be what is copied at once while it stands still; leaves it paused. */
+    static void assertRoundsMissNothing(RemoteMachine machine, Path folder, Callable<?> meanwhile) throws Exception {
+        Path rounds = folder.resolve("rounds");
+        Path atOnce = folder.resolve("at-once");
+        ask(machine, BaseExport.AHEAD, rounds);
+        byte[] early = Files.readAllBytes(rounds.resolve(BaseExport.MEMORY));
+        meanwhile.call();
+        machine.pause().toCompletableFuture().join();
+        ask(machine, BaseExport.OP, rounds);
+        ask(machine, BaseExport.OP, atOnce);
+        ask(machine, BaseExport.DONE, atOnce);
+        byte[] whole = Files.readAllBytes(atOnce.resolve(BaseExport.MEMORY));
+        assertFalse(Arrays.equals(early, whole), "the guest wrote meanwhile");
+        assertEquals(-1, Arrays.mismatch(whole, Files.readAllBytes(rounds.resolve(BaseExport.MEMORY))));
+    }
+
+    private static void ask(RemoteMachine machine, String op, Path folder) {
+        machine.request(op, Map.of("folder", folder.toString()), LIMIT).toCompletableFuture().join();
+    }
+}
