@@ -18,7 +18,7 @@ public final class Benches {
         all.put("migrate", new MigratePart());
         all.put("podman", new PodmanCommand());
         all.put("state", new StateCommand());
-all.put("store", new StoreCommand());
+        all.put("store", new StoreCommand());
         all.put("versions", new VersionsCommand());
         all.put("vmm", new VmmCommand());
         return all;

@@ -1,26 +1,26 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.chaos.report.GuestRunner;
-import dev.stardust.ops.demo.LocalCluster;
-import java.nio.file.Path;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
-import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.Teardown;
-import java.io.IOException;
-import java.util.concurrent.TimeUnit;
-import java.util.ArrayList;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.io.UncheckedIOException;
-import java.util.function.Consumer;
-import dev.stardust.chaos.ToolException;
-import java.util.LinkedHashMap;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.cli.Jobs;
-import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /** A busy guest is saved and goes back: by Stardust, by QEMU in two ways, and by libvirt. One guest runs at a time. */
 final class Saves {
@@ -64,9 +64,15 @@ final class Saves {
         }
         ReportTable table = new ReportTable("256 MiB, writing 100 MiB/s; ms", SAVE, "of `savevm`", PAUSE, BACK);
         took.forEach((who, ms) -> table.row(
-                who, ms.cell(SAVE), Timings.ratio(ms.medianMs(SAVE), of(SAVEVM).medianMs(SAVE)), ms.cell(PAUSE), ms.cell(BACK)));
+                who,
+                ms.cell(SAVE),
+                Timings.ratio(ms.medianMs(SAVE), of(SAVEVM).medianMs(SAVE)),
+                ms.cell(PAUSE),
+                ms.cell(BACK)));
         return table + "\nGoals: a pause of " + PAUSE_GOAL_MS + " ms, on KVM 10; a save no longer than QEMU's."
-                + (libvirt ? "" : " libvirt was not measured: it takes the packages libvirt-clients and libvirt-daemon-driver-qemu.");
+                + (libvirt
+                        ? ""
+                        : " libvirt was not measured: it takes the packages libvirt-clients and libvirt-daemon-driver-qemu.");
     }
 
     private Timings of(String who) {
@@ -77,11 +83,30 @@ final class Saves {
         Timings ms = of("Stardust on " + hypervisor.toUpperCase(Locale.ROOT));
         Path log = cluster.members().get(0).serialLog(hypervisor);
         String vm = "/vms/" + hypervisor;
-        job("/vms", Map.of("name", hypervisor, "hypervisor", hypervisor, "memory", GuestSpec.MEMORY_MIB + "MiB", "image", "disk", "args", GuestSpec.commandLine(took.size())));
+        job(
+                "/vms",
+                Map.of(
+                        "name",
+                        hypervisor,
+                        "hypervisor",
+                        hypervisor,
+                        "memory",
+                        GuestSpec.MEMORY_MIB + "MiB",
+                        "image",
+                        "disk",
+                        "args",
+                        GuestSpec.commandLine(took.size())));
         for (int round = 0; round <= rounds; round++) {
             String name = hypervisor + "-" + round;
             awaitWork(log);
-            ms.time(SAVE, () -> ms.add(PAUSE, job(vm + "/snapshots", Map.of("name", name)).path("pausedUs").asLong() / 1e3));
+            ms.time(
+                    SAVE,
+                    () -> ms.add(
+                            PAUSE,
+                            job(vm + "/snapshots", Map.of("name", name))
+                                            .path("pausedUs")
+                                            .asLong()
+                                    / 1e3));
             awaitWork(log);
             ms.time(BACK, () -> job(vm + "/restore", Map.of("snapshot", name, "forget", true)));
         }
@@ -97,7 +122,10 @@ final class Saves {
     /** Until the guest has worked for a second more, in which it checks and rewrites its working set. */
     static void awaitWork(Path log) {
         int wanted = GuestLog.read(log).heartbeats().size() + 1000 / GuestSpec.HEARTBEAT_MS;
-        LocalCluster.await("the guest works", LIMIT_S * 1000, () -> GuestLog.read(log).heartbeats().size() >= wanted);
+        LocalCluster.await(
+                "the guest works",
+                LIMIT_S * 1000,
+                () -> GuestLog.read(log).heartbeats().size() >= wanted);
         List<String> complaints = GuestLog.read(log).complaints();
         if (!complaints.isEmpty()) {
             throw new ToolException(ToolException.INTERNAL, "the guest found errors: " + complaints);
@@ -107,8 +135,17 @@ final class Saves {
     private void qemu(int rounds) throws IOException {
         Path disk = folder.resolve("disk.qcow2");
         Path log = folder.resolve("qemu.log");
-        External.run(LIMIT_S, List.of("qemu-img", "convert", "-O", "qcow2", folder.resolve("disk.img").toString(), disk.toString()));
-        List<String> command = new ArrayList<>(List.of(Microvm.PROGRAM, "-M", "q35", "-accel", "tcg", "-cpu", "Nehalem-v1"));
+        External.run(
+                LIMIT_S,
+                List.of(
+                        "qemu-img",
+                        "convert",
+                        "-O",
+                        "qcow2",
+                        folder.resolve("disk.img").toString(),
+                        disk.toString()));
+        List<String> command =
+                new ArrayList<>(List.of(Microvm.PROGRAM, "-M", "q35", "-accel", "tcg", "-cpu", "Nehalem-v1"));
         command.addAll(List.of("-m", GuestSpec.MEMORY_MIB + "M", "-nodefaults", "-display", "none"));
         command.addAll(List.of("-kernel", folder.resolve("guest.elf").toString(), "-append", GuestSpec.commandLine(1)));
         command.addAll(List.of("-serial", "file:" + log, "-drive", "if=virtio,file=" + disk));
@@ -149,7 +186,8 @@ final class Saves {
     }
 
     private static void monitor(QemuPeer qemu, String line) {
-        String answer = ask(qemu, "human-monitor-command", Map.of("command-line", line)).asText();
+        String answer =
+                ask(qemu, "human-monitor-command", Map.of("command-line", line)).asText();
         if (!answer.isBlank()) {
             throw new ToolException(ToolException.INTERNAL, "QEMU refuses " + line + ": " + answer);
         }

@@ -1,29 +1,30 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.spec.FastBoot;
-import java.nio.file.Path;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Command;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chaos.Teardown;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
-import dev.stardust.chaos.ToolException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import dev.stardust.chaos.report.Report;
-import dev.stardust.chaos.soak.Version;
-import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 @Command(
         name = "state",
         mixinStandardHelpOptions = true,
-        description = "Snapshots beside QEMU's and libvirt's; starts from memory, copies and bundles beside their goals.")
+        description =
+                "Snapshots beside QEMU's and libvirt's; starts from memory, copies and bundles beside their goals.")
 final class StateCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
 
@@ -44,15 +45,18 @@ final class StateCommand implements Callable<Integer> {
         if (rounds < 1) {
             throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
         }
-        Report report = new Report("bench-state", "Saved state", "./stardust bench state --rounds " + rounds, System.out)
+        Report report = new Report(
+                        "bench-state", "Saved state", "./stardust bench state --rounds " + rounds, System.out)
                 .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-state-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
             LocalCluster cluster = teardown.add(new LocalCluster(folder));
             // The peers translate too.
-            LocalCluster.Member node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1),
-                    command -> Stream.concat(Stream.of("env", "STARDUST_ACCEL=tcg"), command.stream()).toList());
+            LocalCluster.Member node =
+                    cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> Stream.concat(
+                                    Stream.of("env", "STARDUST_ACCEL=tcg"), command.stream())
+                            .toList());
             cluster.form(START_MS);
             Consumer<String> type = command -> Version.today().run(node, cluster.tokenFile(), command.split(" "));
             if (parts.contains(Part.SAVES)) {
@@ -83,8 +87,15 @@ final class StateCommand implements Callable<Integer> {
                 new Goal("`run --rm busybox true`", kvm ? "100" : "500", List.of("run --rm busybox true")),
                 new Goal("`clone`, then `exec`", "250", List.of("clone first --name next", answer)),
                 new Goal("`run --from SNAPSHOT`, then `exec`", "", List.of("run --name next --from first-1", answer)),
-                new Goal("`run FILE`, then `exec`", kvm ? "100" : "1000", List.of("run " + bundle + " --name next", answer)));
-        List.of("run -d --name first busybox sleep 1000000", "exec first true", "snapshot create first", "pack first-1 -o " + bundle)
+                new Goal(
+                        "`run FILE`, then `exec`",
+                        kvm ? "100" : "1000",
+                        List.of("run " + bundle + " --name next", answer)));
+        List.of(
+                        "run -d --name first busybox sleep 1000000",
+                        "exec first true",
+                        "snapshot create first",
+                        "pack first-1 -o " + bundle)
                 .forEach(type);
         Timings took = new Timings();
         for (int round = 0; round <= rounds; round++) {
@@ -94,7 +105,8 @@ final class StateCommand implements Callable<Integer> {
             }
         }
         type.accept("rm --force first");
-        ReportTable table = new ReportTable("Linux of 256 MiB, " + (kvm ? "on KVM" : "emulated") + "; whole commands", "ms", "goal");
+        ReportTable table = new ReportTable(
+                "Linux of 256 MiB, " + (kvm ? "on KVM" : "emulated") + "; whole commands", "ms", "goal");
         goals.forEach(goal -> table.row(goal.what(), took.cell(goal.what()), goal.ms()));
         return table;
     }
@@ -104,15 +116,21 @@ final class StateCommand implements Callable<Integer> {
         List<String> fields = Stream.of(FastBoot.values()).map(FastBoot::field).toList();
         for (int round = 0; round <= rounds; round++) {
             for (String on : Stream.concat(Stream.of("none"), fields.stream()).toList()) {
-                String switches = fields.stream().map(field -> field + ": " + field.equals(on)).collect(Collectors.joining(", "));
-                Files.writeString(file, "{name: boot, vms: [{name: boot, image: busybox, cpus: 2, networks: [{type: nat}],"
-                        + " command: [sleep, '1000'], fastBoot: {" + switches + "}}]}");
+                String switches = fields.stream()
+                        .map(field -> field + ": " + field.equals(on))
+                        .collect(Collectors.joining(", "));
+                Files.writeString(
+                        file,
+                        "{name: boot, vms: [{name: boot, image: busybox, cpus: 2, networks: [{type: nat}],"
+                                + " command: [sleep, '1000'], fastBoot: {" + switches + "}}]}");
                 took.time(on, () -> List.of("deploy " + file, "exec boot true").forEach(type));
                 type.accept("rm --force boot");
             }
         }
-        ReportTable table = new ReportTable("`fastBoot` with this alone; `deploy`, then `exec`, 2 CPUs", "ms", "of none");
-        took.names().forEach(on -> table.row(on, took.cell(on), Timings.ratio(took.medianMs(on), took.medianMs("none"))));
+        ReportTable table =
+                new ReportTable("`fastBoot` with this alone; `deploy`, then `exec`, 2 CPUs", "ms", "of none");
+        took.names()
+                .forEach(on -> table.row(on, took.cell(on), Timings.ratio(took.medianMs(on), took.medianMs("none"))));
         return table;
     }
 }

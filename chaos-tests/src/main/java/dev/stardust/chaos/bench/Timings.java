@@ -1,12 +1,12 @@
 package dev.stardust.chaos.bench;
 
-import java.util.Set;
-import java.util.LinkedHashMap;
-import java.util.ArrayList;
 import dev.stardust.chaos.report.Summary;
-import java.util.Locale;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 
 /** Milliseconds by what took them; the first of each warms up and does not count. */
 final class Timings {

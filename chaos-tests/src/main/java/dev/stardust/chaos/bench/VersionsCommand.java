@@ -5,7 +5,6 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chaos.report.Summary;
 import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
@@ -13,11 +12,7 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -67,8 +62,12 @@ final class VersionsCommand implements Callable<Integer> {
     private static ReportTable table(Timings older, Timings today) {
         ReportTable table = new ReportTable("", "older, ms", "this, ms", "this / older");
         for (String what : today.names()) {
- table.row(what, older.cell(what), today.cell(what), Timings.ratio(today.medianMs(what), older.medianMs(what)));
- }
+            table.row(
+                    what,
+                    older.cell(what),
+                    today.cell(what),
+                    Timings.ratio(today.medianMs(what), older.medianMs(what)));
+        }
         return table;
     }
 

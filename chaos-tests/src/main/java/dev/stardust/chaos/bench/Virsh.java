@@ -1,20 +1,21 @@
 package dev.stardust.chaos.bench;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import dev.stardust.ops.demo.LocalCluster;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import dev.stardust.chaos.External;
-import java.io.UncheckedIOException;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.regex.Pattern;
 
 /** libvirt with the test guest: its driver runs within virsh, on a folder of its own, and leaves the host's libvirt alone. */
 final class Virsh implements AutoCloseable {
     private static final int LIMIT_MS = 120_000;
     private static final Pattern TIME = Pattern.compile("\\(Time: ([0-9.]+) ms\\)");
-    private static final String SETTINGS = """
+    private static final String SETTINGS =
+            """
             stdio_handler = "file"
             security_driver = "none"
             user = "+%s"
@@ -22,7 +23,8 @@ final class Virsh implements AutoCloseable {
             cgroup_controllers = []
             namespaces = []
             """;
-    private static final String DOMAIN = """
+    private static final String DOMAIN =
+            """
             <domain type='qemu'>
               <name>peer</name>
               <memory unit='MiB'>%2$d</memory>
@@ -47,7 +49,8 @@ final class Virsh implements AutoCloseable {
         Files.writeString(
                 Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"),
                 SETTINGS.formatted(Files.getAttribute(folder, "unix:uid"), Files.getAttribute(folder, "unix:gid")));
-        process = new ProcessBuilder("env", "LC_ALL=C", "virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v"))
+        process = new ProcessBuilder(
+                        "env", "LC_ALL=C", "virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v"))
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();
@@ -72,11 +75,15 @@ final class Virsh implements AutoCloseable {
         process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
         process.getOutputStream().flush();
         asked++;
-        LocalCluster.await("virsh answers", LIMIT_MS, () -> !process.isAlive() || TIME.matcher(said()).results().count() == asked);
+        LocalCluster.await(
+                "virsh answers",
+                LIMIT_MS,
+                () -> !process.isAlive() || TIME.matcher(said()).results().count() == asked);
         if (!process.isAlive() || said().contains("error: ")) {
             throw new ToolException(ToolException.INTERNAL, "virsh refuses " + line + ": " + said());
         }
-        return Double.parseDouble(TIME.matcher(said()).results().toList().get(asked - 1).group(1));
+        return Double.parseDouble(
+                TIME.matcher(said()).results().toList().get(asked - 1).group(1));
     }
 
     private String said() {

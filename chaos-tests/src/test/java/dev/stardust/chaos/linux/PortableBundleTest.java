@@ -1,7 +1,5 @@
 package dev.stardust.chaos.linux;
 
-import java.util.ArrayList;
-import java.util.List;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -13,6 +11,8 @@ import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -137,27 +137,36 @@ class PortableBundleTest {
     @Test
     @Tag("soak")
     void aVmWithAVolumeGoesOnFromAWebServerWithoutACluster() throws Exception {
-        pair.run("-d", "--memory", "128MiB", "--name", "far", "-v", "load:/data:size=64M", "busybox", "sh", "-c", COUNT).ok();
+        pair.run("-d", "--memory", "128MiB", "--name", "far", "-v", "load:/data:size=64M", "busybox", "sh", "-c", COUNT)
+                .ok();
         pair.shell("far", "echo goods >/data/state; sync; echo mind >/tmp/memory");
         here("pack", "far", "-o", folder.resolve("far.smolmachine").toString()).ok();
         pair.remove("far");
         here("volume", "rm", "load").ok();
         String address = "127.0.0.1:" + PortableNodes.freePort();
         Process web = new ProcessBuilder("busybox", "httpd", "-f", "-p", address, "-h", folder.toString()).start();
-        Process run = new ProcessBuilder(PortableNodes.emulating(Cli.command(JvmOptions.ofNative(), "run", "--alone", "http://" + address + "/far.smolmachine")))
+        Process run = new ProcessBuilder(PortableNodes.emulating(
+                        Cli.command(JvmOptions.ofNative(), "run", "--alone", "http://" + address + "/far.smolmachine")))
                 .redirectErrorStream(true)
                 .start();
         Path token;
         try {
             List<String> said = new ArrayList<>();
-            String[] way = run.inputReader().lines().peek(said::add).filter(line -> line.contains("export "))
+            String[] way = run.inputReader()
+                    .lines()
+                    .peek(said::add)
+                    .filter(line -> line.contains("export "))
                     .findFirst()
                     .orElseThrow(() -> new AssertionError(said))
                     .strip()
                     .split("[ =]");
             token = Path.of(way[4]);
             String read = "echo 3 >/proc/sys/vm/drop_caches; cat /data/state /tmp/memory";
-            assertEquals("goods\nmind\n", here("exec", "--node", way[2], "--token-file", way[4], "far", "sh", "-c", read).ok().out());
+            assertEquals(
+                    "goods\nmind\n",
+                    here("exec", "--node", way[2], "--token-file", way[4], "far", "sh", "-c", read)
+                            .ok()
+                            .out());
         } finally {
             web.destroy();
             run.destroy();

@@ -1,21 +1,22 @@
 package dev.stardust.chaos.linux;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import dev.stardust.chaos.Cli;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Timeout;
+import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.Random;
-import org.junit.jupiter.api.io.TempDir;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
-import java.util.List;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Saved states and quick boots, at length. */
 @Tag("linux-portable")
@@ -29,7 +30,8 @@ class PortableStateTest {
      * A store of 16 keys on the disk, always at work. Its memory knows what each key must hold, so it ends when memory and disk are
      * not of one moment.
      */
-    private static final String STORE = """
+    private static final String STORE =
+            """
             mkdir /root/keys; cd /root/keys; n=0
             while :; do
               key=$((n % 16))
@@ -41,13 +43,15 @@ class PortableStateTest {
             """;
 
     /** Ends once the store has read all its keys from the disk. */
-    private static final String CHECKED = "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
+    private static final String CHECKED =
+            "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
 
     @Test
     @Timeout(1800)
     void aBusyStoreIsRightWhicheverSnapshotsAreMadeRemovedAndGoneOnFrom(PortableNodes pair) throws Exception {
         Cli cli = pair.cli();
-        pair.run("-d", "--memory", "128MiB", "--name", "keys", "busybox", "sh", "-c", STORE).ok();
+        pair.run("-d", "--memory", "128MiB", "--name", "keys", "busybox", "sh", "-c", STORE)
+                .ok();
         Random random = new Random(SEED);
         Map<String, String> histories = new TreeMap<>();
         Set<String> chances = new HashSet<>();
@@ -81,7 +85,9 @@ class PortableStateTest {
     @Test
     @Timeout(240)
     void whatAQuickBootPutsOffComesLater(PortableNodes pair, @TempDir Path folder) throws Exception {
-        Path file = Files.writeString(folder.resolve("quick.yaml"), """
+        Path file = Files.writeString(
+                folder.resolve("quick.yaml"),
+                """
                 name: quick
                 vms:
                   - {name: quick, image: busybox, hypervisor: qemu, cpus: 2, networks: [{type: nat}], command: [sleep, '1000'],
@@ -90,10 +96,11 @@ class PortableStateTest {
         Set<String> boots = new HashSet<>();
         for (int i = 0; i < 2; i++) {
             pair.cli().run("deploy", file.toString()).ok();
-            pair.shell("quick", "until grep -q virtio_rng /proc/modules; do sleep 0.2; done; ip address | grep 10.0.2.15");
+            pair.shell(
+                    "quick", "until grep -q virtio_rng /proc/modules; do sleep 0.2; done; ip address | grep 10.0.2.15");
             pair.shell("quick", "until [ $(df -m / | awk 'END {print $2}') -gt 9000 ]; do sleep 0.2; done");
-String newestFirst = pair.shell("quick", "cat /proc/modules");
-assertTrue(newestFirst.indexOf("virtio_rng ") < newestFirst.indexOf("overlay "), newestFirst);
+            String newestFirst = pair.shell("quick", "cat /proc/modules");
+            assertTrue(newestFirst.indexOf("virtio_rng ") < newestFirst.indexOf("overlay "), newestFirst);
             assertTrue(boots.add(pair.shell("quick", "dmesg | grep 'Run /init'")), "it has booted itself");
             pair.remove("quick");
         }
@@ -102,6 +109,16 @@ assertTrue(newestFirst.indexOf("virtio_rng ") < newestFirst.indexOf("overlay "),
     @Test
     @Timeout(240)
     void anImageTakesFurtherDisksAndWordsForItsKernel(PortableNodes pair) throws Exception {
-        pair.run("--rm", "--disk", "busybox,readonly", "--cmdline", "mine=1", "busybox", "sh", "-c", "grep mine=1 /proc/cmdline && test -b /dev/vdb").ok();
+        pair.run(
+                        "--rm",
+                        "--disk",
+                        "busybox,readonly",
+                        "--cmdline",
+                        "mine=1",
+                        "busybox",
+                        "sh",
+                        "-c",
+                        "grep mine=1 /proc/cmdline && test -b /dev/vdb")
+                .ok();
     }
 }

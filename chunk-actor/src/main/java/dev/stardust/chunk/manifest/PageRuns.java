@@ -1,17 +1,16 @@
 package dev.stardust.chunk.manifest;
 
-import dev.stardust.chunk.store.ChunkReader;
-import dev.stardust.chunk.store.ChunkTier;
-import java.util.function.LongPredicate;
 import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.AtomicFile;
+import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.function.LongPredicate;
 
 /**
  * Stores RAM as chunks: runs of up to 16 pages of 4 KiB that are not zero, never across a multiple of 64 KiB, so that a
@@ -35,11 +34,12 @@ public final class PageRuns {
      * @param threads how many threads hash and compress
      */
     public static Manifest store(long address, long length, ChunkSink sink, int threads) throws IOException {
- return store(address, length, page -> true, sink, threads);
- }
+        return store(address, length, page -> true, sink, threads);
+    }
 
- /** As the other; pages whose numbers {@code mayHold} denies are zero and not looked at, which would take memory for a file's holes. */
- public static Manifest store(long address, long length, LongPredicate mayHold, ChunkSink sink, int threads) throws IOException {
+    /** As the other; pages whose numbers {@code mayHold} denies are zero and not looked at, which would take memory for a file's holes. */
+    public static Manifest store(long address, long length, LongPredicate mayHold, ChunkSink sink, int threads)
+            throws IOException {
         if (length <= 0 || length % PAGE_BYTES != 0 || address % PAGE_BYTES != 0) {
             throw new IllegalArgumentException("memory consists of whole pages of 4096 bytes");
         }
@@ -83,14 +83,19 @@ public final class PageRuns {
      * @throws IOException also when a chunk is not what the manifest says
      */
     public static void materialise(Manifest manifest, ChunkSource source, Path target) throws IOException {
-        ChunkReader checked = source instanceof ChunkTier tier ? tier : (id, length, address) -> {
-            byte[] raw = source.fetch(id);
-            if (raw.length != length || !Blake3.hash(raw).equals(id)) {
-                throw new CorruptChunkException("chunk " + id + " is not the " + length + " bytes that the manifest has");
-            }
-            NativeBuffer.copy(raw, 0, address, length);
-        };
-        int threads = source instanceof ChunkTier ? Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors()) : 1;
+        ChunkReader checked = source instanceof ChunkTier tier
+                ? tier
+                : (id, length, address) -> {
+                    byte[] raw = source.fetch(id);
+                    if (raw.length != length || !Blake3.hash(raw).equals(id)) {
+                        throw new CorruptChunkException(
+                                "chunk " + id + " is not the " + length + " bytes that the manifest has");
+                    }
+                    NativeBuffer.copy(raw, 0, address, length);
+                };
+        int threads = source instanceof ChunkTier
+                ? Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors())
+                : 1;
         AtomicFile.write(target, file -> new ImageExporter(checked, threads).export(manifest, file, Progress.NONE));
     }
 }

@@ -25,16 +25,16 @@ public final class Leading {
 
     /** The address that a registry names at another. */
     static URI follow(Source registry, URI from, String to) throws IOException {
- return follow("the registry " + registry.host(), registry.address(""), from, to);
- }
+        return follow("the registry " + registry.host(), registry.address(""), from, to);
+    }
 
- /**
-  * The address that a server names at another.
-  *
-  * @param asked the address that its user gave
-  * @throws ClusterException REFUSED where it may not lead
-  */
- public static URI follow(String server, URI asked, URI from, String to) throws IOException {
+    /**
+     * The address that a server names at another.
+     *
+     * @param asked the address that its user gave
+     * @throws ClusterException REFUSED where it may not lead
+     */
+    public static URI follow(String server, URI asked, URI from, String to) throws IOException {
         URI target;
         try {
             target = from.resolve(to);
@@ -62,9 +62,7 @@ public final class Leading {
     }
 
     private static ClusterException refused(String server, String to, String why) {
-        return new ClusterException(
-                ErrorCode.REFUSED,
-                server + " leads to " + Reference.printable(to) + ", " + why);
+        return new ClusterException(ErrorCode.REFUSED, server + " leads to " + Reference.printable(to) + ", " + why);
     }
 
     static boolean mayLead(int from, int to) {

@@ -1,9 +1,8 @@
 package dev.stardust.chunk.ring;
 
-import java.util.Optional;
-import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.cluster.protocol.Causes;
@@ -16,6 +15,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;

@@ -65,8 +65,7 @@ public final class ApiServer implements AutoCloseable {
             }
         });
         routes.on(
-                Api.JOB,
-                call -> jobs.get(call.word("job")).showWithin(Math.min(call.number("waitMs"), MOST_WAIT_MS)));
+                Api.JOB, call -> jobs.get(call.word("job")).showWithin(Math.min(call.number("waitMs"), MOST_WAIT_MS)));
         routes.operations().forEach(this::serve);
         String description = OpenApi.describe(routes.operations());
         server.get(

@@ -1,13 +1,13 @@
 package dev.stardust.ops.api;
 
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.resource.Api;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 
 /** Something that takes longer than a request: clients poll it by id. Updated by one thread, read by many. */
 public final class Job {
@@ -44,7 +44,7 @@ public final class Job {
     void finish(Object finalResult) {
         result = finalResult;
         state = "done";
-wake();
+        wake();
     }
 
     void fail(ClusterException why) {
@@ -63,7 +63,7 @@ wake();
     CompletionStage<Api.JobState> showWithin(long ms) {
         CompletableFuture<Void> due = new CompletableFuture<>();
         Runnable wake = () -> due.complete(null);
-waiting.add(wake);
+        waiting.add(wake);
         if (ms == 0 || ended()) {
             waiting.remove(wake);
             return CompletableFuture.completedStage(show());

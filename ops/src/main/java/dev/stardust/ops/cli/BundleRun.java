@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.function.Function;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -10,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli;
 
-import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Operation;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -47,7 +47,7 @@ public final class Jobs {
         try (ByteProgress bar = ByteProgress.of(label)) {
             while (true) {
                 long nextNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(POLL_MS);
-JsonNode job = client.get(path + "?waitMs=" + POLL_MS);
+                JsonNode job = client.get(path + "?waitMs=" + POLL_MS);
                 onPoll.accept(job);
                 long total = job.path("total").asLong();
                 bar.to(job.path("done").asLong(), total);
@@ -69,7 +69,7 @@ JsonNode job = client.get(path + "?waitMs=" + POLL_MS);
     }
 
     /** An older node answers at once. */
-private static void sleepUntil(long ns) {
+    private static void sleepUntil(long ns) {
         try {
             TimeUnit.NANOSECONDS.sleep(ns - System.nanoTime());
         } catch (InterruptedException e) {

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.ops.resource.Nodes;
-import java.net.ConnectException;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
@@ -37,7 +37,7 @@ final class NodeOptions {
                 || System.getenv("STARDUST_NODE") != null
                 || System.getenv("STARDUST_TOKEN_FILE") != null
                 || !Files.notExists(defaultTokenFile())
- || listens();
+                || listens();
     }
 
     private boolean listens() {

@@ -1,27 +1,27 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Nodes;
-import java.io.PrintWriter;
 import dev.stardust.ops.demo.LocalCluster;
-import java.util.HashMap;
-import java.util.function.Consumer;
-import java.util.List;
-import java.io.IOException;
-import java.util.concurrent.TimeUnit;
-import java.nio.file.Path;
-import java.nio.file.Files;
+import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /** A node of its own for VMs that run without a cluster: it ends with them or with the command, and nothing of it stays. */
 final class PassingNode {
     private static final int START_MS = 120_000;
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long REST_NS = TimeUnit.SECONDS.toNanos(5);
-private static final String SIGNERS = "trusted-signers";
+    private static final String SIGNERS = "trusted-signers";
 
     private final PrintWriter err;
     private final LocalCluster cluster;
@@ -51,13 +51,14 @@ private static final String SIGNERS = "trusted-signers";
             start.accept(client);
             err.println("stardust: it runs without a cluster until Ctrl-C or 'stardust rm'; what it wrote is gone then,"
                     + " unless 'stardust pack' kept it. Other commands reach it after");
-            err.println("  export STARDUST_NODE=" + node.address() + ":" + node.portBase() + " STARDUST_TOKEN_FILE=" + cluster.tokenFile());
+            err.println("  export STARDUST_NODE=" + node.address() + ":" + node.portBase() + " STARDUST_TOKEN_FILE="
+                    + cluster.tokenFile());
             err.flush();
             awaitRemoved(client);
         } catch (CliException e) {
             if (!ended) { // Else a signal has taken the node away.
-throw e;
-}
+                throw e;
+            }
         } finally {
             end();
         }
@@ -70,9 +71,13 @@ throw e;
         }
         Process process = cluster.start(node);
         ApiClient client = cluster.client(node);
-        LocalCluster.await("its node listens", START_MS, () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
+        LocalCluster.await(
+                "its node listens", START_MS, () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
         if (!process.isAlive()) {
-            throw new CliException(CliException.REFUSED, "no node could be started for it: " + Files.readString(node.data().resolve("node.log")).strip());
+            throw new CliException(
+                    CliException.REFUSED,
+                    "no node could be started for it: "
+                            + Files.readString(node.data().resolve("node.log")).strip());
         }
         client.ask(Nodes.INIT, null);
         return client;
@@ -84,7 +89,9 @@ throw e;
         for (Vms.Vm[] vms = vms(client); vms.length > 0; vms = vms(client)) {
             for (Vms.Vm vm : vms) {
                 if (!vm.state().equals(states.put(vm.name(), vm.state())) && RestStates.has(vm.state())) {
-                    err.println(Printable.of("stardust: " + vm.name() + " is " + vm.state() + ". " + Objects.toString(vm.reason(), "")).strip());
+                    err.println(Printable.of("stardust: " + vm.name() + " is " + vm.state() + ". "
+                                    + Objects.toString(vm.reason(), ""))
+                            .strip());
                     err.flush();
                 }
             }
@@ -109,7 +116,8 @@ throw e;
         if (!ended && LocalCluster.nodeProcesses(node).isEmpty()) {
             try {
                 cluster.start(node);
-                err.println("stardust: its node died and is started again: see " + node.data().resolve("node.log"));
+                err.println("stardust: its node died and is started again: see "
+                        + node.data().resolve("node.log"));
             } catch (IOException e) {
                 err.println("stardust: its node died and cannot be started yet: " + e.getMessage());
             }

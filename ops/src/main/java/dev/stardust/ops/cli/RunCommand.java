@@ -1,16 +1,16 @@
 package dev.stardust.ops.cli;
 
-import java.io.IOException;
-import java.util.function.Consumer;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -115,7 +115,10 @@ final class RunCommand implements Callable<Integer> {
     @Mixin
     private BundleRun bundle;
 
-    @Option(names = "--alone", description = "run a .smolmachine file without a cluster, until Ctrl-C; nothing of it stays (default where no node is known)")
+    @Option(
+            names = "--alone",
+            description =
+                    "run a .smolmachine file without a cluster, until Ctrl-C; nothing of it stays (default where no node is known)")
     private boolean alone;
 
     @Option(names = "--host", paramLabel = "HOST", description = "the host to run on (default: the scheduler's choice)")
@@ -173,7 +176,9 @@ final class RunCommand implements Callable<Integer> {
         }
         bundle.requireNone();
         if (alone) {
-            throw new CliException(CliException.USAGE, "--alone is for a " + BundleRun.SUFFIX + " file, which has all that its VM needs");
+            throw new CliException(
+                    CliException.USAGE,
+                    "--alone is for a " + BundleRun.SUFFIX + " file, which has all that its VM needs");
         }
         if (word != null && !word.endsWith(".iso")) {
             return runImage();
@@ -210,7 +215,7 @@ final class RunCommand implements Callable<Integer> {
             return 0;
         }
         print(result);
-return 0;
+        return 0;
     }
 
     private int runBundle() throws IOException {
@@ -236,14 +241,15 @@ return 0;
         Consumer<ApiClient> start = client -> print(bundle.run(client, word, vm, ofImage.secrets()));
         if (alone || !node.isKnown()) {
             new PassingNode(spec.commandLine().getErr()).serve(start);
-} else {
-start.accept(node.client());
-}
+        } else {
+            start.accept(node.client());
+        }
         return 0;
     }
 
     private void print(Plan result) {
-        output.print(spec.commandLine().getOut(), result, out -> PsCommand.table(result.vms()).print(out));
+        output.print(spec.commandLine().getOut(), result, out -> PsCommand.table(result.vms())
+                .print(out));
     }
 
     private Plan start(ApiClient client, Map<String, Object> vm) {
@@ -288,7 +294,10 @@ start.accept(node.client());
             if (kernel != null
                     || initrd != null
                     || base != null
-                    || devices.given().containsKey("cd") || isoBoot != null || isoEntry != null || boot != null) {
+                    || devices.given().containsKey("cd")
+                    || isoBoot != null
+                    || isoEntry != null
+                    || boot != null) {
                 throw new CliException(
                         CliException.USAGE,
                         "an IMAGE starts by itself: leave --kernel, --initrd, --boot, --base, --cd and"
@@ -301,7 +310,7 @@ start.accept(node.client());
             boolean terminal = ofImage.command().terminal();
             Map<String, Object> vm = common(true);
             ofImage.addTo(vm, word, command);
-put(vm, "cmdline", args);
+            put(vm, "cmdline", args);
             ApiClient client = node.client();
             String image = ImagePull.ensure(client, word, err);
             name = name != null ? name : ImageOptions.nameFor(image);

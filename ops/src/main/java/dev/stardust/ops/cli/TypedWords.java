@@ -15,7 +15,7 @@ final class TypedWords {
             Map.entry("base", "--base"),
             Map.entry("boot", "--boot"),
             Map.entry("cmdline", "--cmdline"),
-Map.entry("command", "COMMAND"),
+            Map.entry("command", "COMMAND"),
             Map.entry("cpu", "--cpu"),
             Map.entry("cpus", "--cpus"),
             Map.entry("diskSize", "--disk-size"),

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             VolumeListCommands.Create.class,
             VolumeListCommands.Ls.class,
-VolumeListCommands.Inspect.class,
+            VolumeListCommands.Inspect.class,
             VolumeCommand.Clone.class,
             VolumeCommand.Snapshot.class,
             VolumeCommand.Import.class,
@@ -118,7 +118,7 @@ final class VolumeCommand {
         @Override
         void act(LocalStore local) throws IOException {
             requireCluster(option != null, "--to");
-requireCluster(snapshot != null, "SNAPSHOT");
+            requireCluster(snapshot != null, "SNAPSHOT");
             local.volumes().reset(name);
         }
     }

@@ -204,7 +204,8 @@ final class VolumeListCommands {
         }
     }
 
-    @Command(name = "rm",
+    @Command(
+            name = "rm",
             mixinStandardHelpOptions = true,
             description =
                     "Removes volumes that no VM has; of a store, 'image gc' gives back the space of what only they had.")

@@ -131,12 +131,13 @@ public final class Member implements AutoCloseable {
     private GuestWork guests;
     private ClusterNode<NodeGuardian.Command> node;
 
-    private Member(Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain) {
+    private Member(
+            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain) {
         this.settings = settings;
         this.identity = identity;
         this.registry = registry;
         this.launcher = launcher;
-this.workerMain = workerMain;
+        this.workerMain = workerMain;
         this.directory = new HostDirectory(registry);
         this.catalog = Catalog.of(registry);
         this.hosts = new Hosts(() -> node.system(), directory, new OlderNodes());
@@ -149,7 +150,8 @@ this.workerMain = workerMain;
     }
 
     /** Starts all parts around a registry that runs; blocks until the host is alive in the cluster. */
-    public static Member start(Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain)
+    public static Member start(
+            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain)
             throws IOException, InterruptedException {
         Member member = new Member(settings, identity, registry, launcher, workerMain);
         member.opened.push(registry);

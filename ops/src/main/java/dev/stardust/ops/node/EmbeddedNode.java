@@ -1,9 +1,9 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.Identity;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.Call;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.vm.worker.InProcessWorkers;

@@ -1,14 +1,14 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.StartSpace;
 import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.StartSpace;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,9 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.routes.MemberRoutes;
-import dev.stardust.ops.member.Identity;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -11,10 +7,14 @@ import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Newcomer;
 import dev.stardust.ops.resource.Nodes.Self;
+import dev.stardust.ops.routes.MemberRoutes;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;

@@ -1,14 +1,14 @@
 package dev.stardust.ops.node;
 
-import java.util.Map;
-import dev.stardust.ops.api.Call;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Call;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Newcomer;
+import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -53,12 +53,18 @@ interface Sponsor {
         return new Sponsor() {
             @Override
             public Cluster cluster() {
-                return member.routes().ask(Nodes.CLUSTER, Call.of(null, Map.of())).toCompletableFuture().join();
+                return member.routes()
+                        .ask(Nodes.CLUSTER, Call.of(null, Map.of()))
+                        .toCompletableFuture()
+                        .join();
             }
 
             @Override
             public void admit(Newcomer newcomer) {
-                member.routes().ask(Nodes.ADMIT, Call.of(newcomer, Map.of())).toCompletableFuture().join();
+                member.routes()
+                        .ask(Nodes.ADMIT, Call.of(newcomer, Map.of()))
+                        .toCompletableFuture()
+                        .join();
             }
         };
     }

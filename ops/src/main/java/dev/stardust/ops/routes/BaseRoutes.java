@@ -1,10 +1,10 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Base;
 import dev.stardust.ops.resource.Images.Save;

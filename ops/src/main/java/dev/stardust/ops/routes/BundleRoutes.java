@@ -1,18 +1,18 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.chunk.ring.AsyncPermits;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.FileWork;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Bundles.Chunks;
@@ -46,10 +46,10 @@ import java.util.function.Supplier;
 /** VMs on their way into files and out of them. Who asks writes the files: keys to sign with and passwords never come here. */
 final class BundleRoutes {
     private static final int MOST_DOWNLOADS = 4;
-private static final String SIGNERS = "trusted-signers";
+    private static final String SIGNERS = "trusted-signers";
 
     private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
-private final Settings settings;
+    private final Settings settings;
     private final UploadFolder uploads;
     private final Supplier<Member> node;
     private final DeploymentRoutes deployments;
@@ -107,17 +107,17 @@ private final Settings settings;
                             + "): add --encrypt, or leave the memory out by --disk-only");
         }
         if (saved.extras().volumes().stream().anyMatch(volume -> volume.content() == null)) {
- throw new ClusterException(ErrorCode.REFUSED, request.of() + " has a volume that was never made: start the VM once first");
-}
-return new Contents(Json.tree(vm));
+            throw new ClusterException(
+                    ErrorCode.REFUSED, request.of() + " has a volume that was never made: start the VM once first");
+        }
+        return new Contents(Json.tree(vm));
     }
 
     private CompletionStage<Chunks> chunks(byte[] asked) {
         Member member = node.get();
         RingTier ring = member.chunks().tier();
         List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
-        return ring.bring(ids)
-                .thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
+        return ring.bring(ids).thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
     }
 
     private CompletionStage<Checked> check(Bundles.File request) {
@@ -126,21 +126,21 @@ return new Contents(Json.tree(vm));
         return member.catalog()
                 .shown()
                 .thenCompose(picture -> reading(path, () -> {
-                            try (BundleFile file = BundleFile.open(path)) {
-                                Signer known = file.signerOf(signers());
-                                PackedVm vm = contents(file, request.key()).vm();
-                                return new Checked(
-                                        file.root(),
-                                        file.signer(),
-                                        known == null ? null : known.name(),
-                                        vm.vm().name(),
-                                        goesOn(vm, picture)
-                                                ? List.of()
-                                                : List.of("its memory stays unused, since no host here has "
-                                                        + vm.vm().hypervisor().label()
-                                                        + ": it boots from its disks"));
-                            }
-                        }));
+                    try (BundleFile file = BundleFile.open(path)) {
+                        Signer known = file.signerOf(signers());
+                        PackedVm vm = contents(file, request.key()).vm();
+                        return new Checked(
+                                file.root(),
+                                file.signer(),
+                                known == null ? null : known.name(),
+                                vm.vm().name(),
+                                goesOn(vm, picture)
+                                        ? List.of()
+                                        : List.of("its memory stays unused, since no host here has "
+                                                + vm.vm().hypervisor().label()
+                                                + ": it boots from its disks"));
+                    }
+                }));
     }
 
     /** A web server may take long, and keeps none of the threads that VMs are started by. */
@@ -155,7 +155,9 @@ return new Contents(Json.tree(vm));
     }
 
     private String readable(String where) {
-        return BundleFile.isOnWeb(where) ? where : Names.readable(settings, where).toString();
+        return BundleFile.isOnWeb(where)
+                ? where
+                : Names.readable(settings, where).toString();
     }
 
     private List<Signer> signers() throws IOException {
@@ -226,8 +228,8 @@ return new Contents(Json.tree(vm));
     /** A file that was brought here for this has served. */
     private <T> T forgotten(String path, T answer) {
         if (!BundleFile.isOnWeb(path)) {
-uploads.forget(Path.of(path));
-}
+            uploads.forget(Path.of(path));
+        }
         return answer;
     }
 
@@ -242,17 +244,17 @@ uploads.forget(Path.of(path));
         return member.catalog()
                 .current()
                 .thenCompose(picture -> reading(path, () -> {
-                            try (BundleFile file = BundleFile.open(path)) {
-                                requireTrust(file, request);
-                                BundleContents contents = contents(file, request.key());
-                                PackedVm packed = contents.vm();
-                                room.accept(picture, packed.vm().name());
-                                PackedVm vm = withSecrets(
-                                        goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
-                                contents.copy(vm, member.chunks().tier(), job::progress);
-                                return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
-                            }
-                        }));
+                    try (BundleFile file = BundleFile.open(path)) {
+                        requireTrust(file, request);
+                        BundleContents contents = contents(file, request.key());
+                        PackedVm packed = contents.vm();
+                        room.accept(picture, packed.vm().name());
+                        PackedVm vm =
+                                withSecrets(goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
+                        contents.copy(vm, member.chunks().tier(), job::progress);
+                        return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
+                    }
+                }));
     }
 
     private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {

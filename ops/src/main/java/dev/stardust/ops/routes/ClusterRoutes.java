@@ -1,12 +1,12 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.HostNames;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.HostNames;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Admitted;
 import dev.stardust.ops.resource.Nodes.Cluster;

@@ -1,7 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.format.BadArchiveException;
@@ -12,6 +10,8 @@ import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Snapshots.Diff;
 import dev.stardust.ops.resource.Snapshots.FileDiff;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Copy;
 import dev.stardust.ops.resource.Guests.Input;

@@ -1,7 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.manifest.ImportResult;
@@ -14,6 +12,8 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Failures;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Image;
 import dev.stardust.ops.resource.Images.Imported;

@@ -1,13 +1,13 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Kernel;
 import dev.stardust.ops.resource.Images.KernelImport;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.ops.member.Member;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import java.io.IOException;
 import java.io.UncheckedIOException;

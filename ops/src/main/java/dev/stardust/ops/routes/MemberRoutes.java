@@ -1,8 +1,8 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.api.Routes;
 import java.util.function.Supplier;
 
 /** All that a member of a cluster answers. */

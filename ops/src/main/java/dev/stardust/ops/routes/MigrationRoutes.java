@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -11,6 +10,7 @@ import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Settings;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.Settings;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;

@@ -1,7 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -18,6 +16,8 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Failures;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Archive;

@@ -1,11 +1,11 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.chunk.manifest.DiskData;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
+import dev.stardust.ops.member.Member;
 import dev.stardust.vm.catalog.StoredFile;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Uploads;

@@ -1,11 +1,11 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;

@@ -1,7 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.manifest.ImageImporter;
@@ -11,6 +9,8 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Moment;
 import dev.stardust.ops.resource.Volumes.Volume;

@@ -1,11 +1,11 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Volume;
@@ -36,7 +36,7 @@ final class VolumeRoutes {
     void addTo(Routes routes) {
         routes.on(Volumes.LIST, call -> list())
                 .on(Volumes.GET, call -> get(call.word("volume")))
-.on(Volumes.CREATE, call -> create(call.body()))
+                .on(Volumes.CREATE, call -> create(call.body()))
                 .on(Volumes.REMOVE, call -> remove(call.word("volume")));
     }
 

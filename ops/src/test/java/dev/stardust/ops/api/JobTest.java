@@ -1,14 +1,15 @@
 package dev.stardust.ops.api;
 
-import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import org.junit.jupiter.api.Timeout;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.cluster.protocol.ErrorCode;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import java.util.concurrent.CompletableFuture;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Api;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 @Timeout(30)
 class JobTest {

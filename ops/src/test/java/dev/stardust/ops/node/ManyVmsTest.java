@@ -1,12 +1,12 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.member.Member;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.catalog.Kind;

@@ -120,8 +120,8 @@ public final class DeploymentPlan {
         requireItsFolders(wanted, before, place);
         if (options.freshDisks().contains(name)) {
             VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
-requireOwnVolumes(fresh, before);
-return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
+            requireOwnVolumes(fresh, before);
+            return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
         }
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
@@ -157,7 +157,9 @@ return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh
     /** A fresh disk leaves volumes as they are; a snapshot's memory fits them no more, so the VM boots. */
     private VmEntry keepingVolumes(VmEntry wanted) {
         List<VolumeMount> all = wanted.spec().extras().volumes();
-        List<VolumeMount> kept = all.stream().map(volume -> overwrites(volume) ? volume.now(null) : volume).toList();
+        List<VolumeMount> kept = all.stream()
+                .map(volume -> overwrites(volume) ? volume.now(null) : volume)
+                .toList();
         return kept.equals(all) ? wanted : wanted.with(wanted.spec().booting().withVolumes(kept));
     }
 
@@ -176,7 +178,9 @@ return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh
     }
 
     private boolean overwrites(VolumeMount volume) {
-        return volume.content() != null && !volume.readOnly() && picture.volumes().containsKey(volume.name());
+        return volume.content() != null
+                && !volume.readOnly()
+                && picture.volumes().containsKey(volume.name());
     }
 
     /** A folder is that of the host that was meant; a VM stays on its own. */

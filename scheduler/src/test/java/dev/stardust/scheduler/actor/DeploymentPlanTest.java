@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.function.Function;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -30,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -348,7 +348,9 @@ final class DeploymentPlanTest {
 
     @Test
     void aVmIsNotRestartedBecauseItsVolumeHasGrown() {
-        RegistryState state = deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(withVolume("x", "data", 64))));
+        RegistryState state = deployed(
+                RegistryState.EMPTY,
+                plan(picture(RegistryState.EMPTY, "a"), "d", List.of(withVolume("x", "data", 64))));
         Txn grow = new Txn("grow", List.of(), List.of(Kind.VOLUMES.put("data", new VolumeEntry("a", 128))));
         Picture grown = picture(state.apply(TERM, state.index() + 1, grow).state(), "a");
         assertEquals(List.of(VmChange.Kind.SAME), kinds(plan(grown, "d", List.of(withVolume("x", "data", 128)))));
@@ -361,13 +363,18 @@ final class DeploymentPlanTest {
         List<VmEntry> vms = List.of(writer, withVolume("reader", "data", 64), vm("other", 64));
         Picture now = picture(deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", vms)), "a");
         Function<VmEntry, DeploymentPlan> back = vm -> DeploymentPlan.of(
-                now, "", List.of(vm.with(vm.spec().withVolumes(List.of(data.now("aa"))))), DeployOptions.back(vm.spec().name()));
+                now,
+                "",
+                List.of(vm.with(vm.spec().withVolumes(List.of(data.now("aa"))))),
+                DeployOptions.back(vm.spec().name()));
         assertEquals(List.of(VmChange.Kind.RESTART), kinds(back.apply(writer)));
         VmEntry saved = writer.with(writer.spec().withVolumes(List.of(data.now("aa"))));
-DeploymentPlan fresh = DeploymentPlan.of(now, "d", List.of(saved), new DeployOptions(false, Set.of("w")));
-assertEquals(List.of(data), fresh.steps().get(0).entry().spec().extras().volumes(), "a fresh disk is no way back");
-for (VmEntry stranger : vms.subList(1, 3)) {
-            String why = assertThrows(ClusterException.class, () -> back.apply(stranger)).getMessage();
+        DeploymentPlan fresh = DeploymentPlan.of(now, "d", List.of(saved), new DeployOptions(false, Set.of("w")));
+        assertEquals(
+                List.of(data), fresh.steps().get(0).entry().spec().extras().volumes(), "a fresh disk is no way back");
+        for (VmEntry stranger : vms.subList(1, 3)) {
+            String why = assertThrows(ClusterException.class, () -> back.apply(stranger))
+                    .getMessage();
             assertTrue(why.contains("would overwrite the volume data"), why);
         }
     }
@@ -375,8 +382,13 @@ for (VmEntry stranger : vms.subList(1, 3)) {
     @Test
     void aVolumeWhoseCopyBrokeOffIsGivenToNoVm() {
         Op half = Kind.VOLUMES.put("data", new VolumeEntry("a", 64, "aa").filled(false));
-        Picture now = picture(RegistryState.EMPTY.apply(TERM, 1, new Txn("r1", List.of(), List.of(half))).state(), "a");
-        String why = assertThrows(ClusterException.class, () -> plan(now, "d", List.of(withVolume("x", "data", 0)))).getMessage();
+        Picture now = picture(
+                RegistryState.EMPTY
+                        .apply(TERM, 1, new Txn("r1", List.of(), List.of(half)))
+                        .state(),
+                "a");
+        String why = assertThrows(ClusterException.class, () -> plan(now, "d", List.of(withVolume("x", "data", 0))))
+                .getMessage();
         assertTrue(why.contains("has not got its content"), why);
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageLinux;
@@ -8,6 +7,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -39,7 +39,7 @@ final class BootKey {
         ImageLinux linux = spec.linux();
         if (spec.base() != null
                 || linux == null
-|| !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
+                || !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
                 || linux.initrd() != null
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
                 || spec.extras().mounts()

@@ -1,7 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -27,6 +25,8 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
@@ -156,9 +156,11 @@ public final class ChunkBaseSaver implements BaseSaver {
                 : ahead(vm, machine, how)
                         .thenCompose(done -> moment.last().get())
                         .thenCompose(done -> export(vm, machine, moment, how))
- .handle((exported, failure) -> letGo(machine)
-     .thenCompose(done -> failure == null ? CompletableFuture.completedStage(exported) : CompletableFuture.<Kept>failedStage(failure)))
- .thenCompose(stage -> stage);
+                        .handle((exported, failure) -> letGo(machine)
+                                .thenCompose(done -> failure == null
+                                        ? CompletableFuture.completedStage(exported)
+                                        : CompletableFuture.<Kept>failedStage(failure)))
+                        .thenCompose(stage -> stage);
         return kept.whenComplete((done, failure) -> {
                     copying.remove(vm.name(), going);
                     going.complete(null);
@@ -270,13 +272,13 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 0)))
                 .handle((kept, failure) -> machine.resume()
                         .thenApply(runs -> TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - began))
-.thenCompose(pausedUs -> moment.goesOn().get().thenApply(told -> pausedUs))
-.thenApply(pausedUs -> {
+                        .thenCompose(pausedUs -> moment.goesOn().get().thenApply(told -> pausedUs))
+                        .thenApply(pausedUs -> {
                             if (failure != null) {
                                 throw new IllegalStateException(
                                         "the VM could not be written out: " + failure.getMessage(), failure);
                             }
-                                                        return new Kept(kept.folder(), kept.state(), kept.layers(), pausedUs);
+                            return new Kept(kept.folder(), kept.state(), kept.layers(), pausedUs);
                         }))
                 .thenCompose(stage -> stage);
     }
@@ -456,8 +458,8 @@ public final class ChunkBaseSaver implements BaseSaver {
         int fd = Libc.open(kept.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
         try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
             DirtyBitmap data = DirtyBitmap.forBytes(length);
-TouchedPages.ofFile(fd, length, data);
-return PageRuns.store(mapped.address(), length, data::get, sink, THREADS);
+            TouchedPages.ofFile(fd, length, data);
+            return PageRuns.store(mapped.address(), length, data::get, sink, THREADS);
         } finally {
             Libc.C.close(fd);
         }

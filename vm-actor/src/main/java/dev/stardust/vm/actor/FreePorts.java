@@ -4,13 +4,13 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.network.PortForward;
 import java.io.IOException;
-import java.util.List;
 import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.NetworkChannel;
 import java.nio.channels.ServerSocketChannel;
+import java.util.List;
 
 /**
  * Tries the ports of a VM on QEMU before it starts. One that goes on from saved memory would else run without them: QEMU is told of them

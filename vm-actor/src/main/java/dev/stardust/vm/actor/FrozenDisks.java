@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.nio.file.NoSuchFileException;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -20,6 +19,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -171,7 +171,7 @@ final class FrozenDisks {
             if (layers[disk] > 0) {
                 done = done.thenCompose(before -> step.of(disk)).handle((all, failure) -> {
                     if (failure != null && !isGone(Causes.of(failure))) {
- LOG.warn("disk {} of VM {} keeps a layer more: {}", disk, vm, Causes.text(failure));
+                        LOG.warn("disk {} of VM {} keeps a layer more: {}", disk, vm, Causes.text(failure));
                     }
                     return null;
                 });

@@ -351,8 +351,8 @@ public final class LocalVmHost implements VmHost {
     public void resume(Set<String> running) throws IOException {
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
-// The node may have died amid a snapshot.
-workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
+                // The node may have died amid a snapshot.
+                workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
                 try {
                     disks.resume(record.spec(), folder(record.name()));
                 } catch (IOException | RuntimeException e) {

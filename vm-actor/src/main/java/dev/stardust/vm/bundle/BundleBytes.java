@@ -1,7 +1,7 @@
 package dev.stardust.vm.bundle;
 
-import java.io.IOException;
 import java.io.Closeable;
+import java.io.IOException;
 
 /** Where a bundle is read from, in any order; {@code toString} names it for people. For one thread. */
 interface BundleBytes extends Closeable {

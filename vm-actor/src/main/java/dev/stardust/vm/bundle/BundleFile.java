@@ -3,9 +3,7 @@ package dev.stardust.vm.bundle;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.vm.bundle.BundleFormat.Footer;
 import dev.stardust.vm.bundle.BundleFormat.Header;
-import java.io.EOFException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -133,7 +131,7 @@ public final class BundleFile implements AutoCloseable {
     }
 
     byte[] read(long at, int length) throws IOException {
- return in.read(at, length);
+        return in.read(at, length);
     }
 
     @Override

@@ -1,10 +1,10 @@
 package dev.stardust.vm.bundle;
 
-import java.nio.channels.FileChannel;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
-import java.io.EOFException;
 
 /** A bundle in a file of this machine. */
 record FileBytes(Path path, FileChannel in) implements BundleBytes {

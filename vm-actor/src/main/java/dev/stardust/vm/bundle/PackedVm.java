@@ -1,6 +1,5 @@
 package dev.stardust.vm.bundle;
 
-import dev.stardust.vm.spec.VolumeMount;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -13,6 +12,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -111,7 +111,10 @@ public record PackedVm(String made, ResolvedSpec vm) {
     /** Its size, for people. */
     public String size() {
         return vm.memoryMib() + " MiB of memory, CPUs: " + vm.cpus().count() + ", disks: "
-                + vm.disks().size() + (vm.extras().volumes().isEmpty() ? "" : ", volumes: " + vm.extras().volumes().size());
+                + vm.disks().size()
+                + (vm.extras().volumes().isEmpty()
+                        ? ""
+                        : ", volumes: " + vm.extras().volumes().size());
     }
 
     /** Names of the secrets that its command finds. */
@@ -178,7 +181,7 @@ public record PackedVm(String made, ResolvedSpec vm) {
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
         requireOwnVolumes();
-parts().forEach(part -> requireId(part.manifest()));
+        parts().forEach(part -> requireId(part.manifest()));
         if (hasMemory()) {
             requireId(vm.state());
             require(vm.hypervisor() != Hypervisor.AUTO);
@@ -237,7 +240,7 @@ parts().forEach(part -> requireId(part.manifest()));
         }
         vm.disks().forEach(disk -> all.add(new Part(disk.manifest(), Long.MAX_VALUE)));
         vm.extras().volumes().forEach(volume -> all.add(new Part(volume.content(), (long) volume.sizeMib() << 20)));
-JsonNode disc = vm.extras().devices().get("cd");
+        JsonNode disc = vm.extras().devices().get("cd");
         if (disc != null) {
             all.add(new Part(disc.asText(), Long.MAX_VALUE));
         }

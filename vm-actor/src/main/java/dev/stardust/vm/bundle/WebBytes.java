@@ -1,18 +1,18 @@
 package dev.stardust.vm.bundle;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.Set;
 import dev.stardust.chunk.oci.Leading;
-import java.util.regex.Matcher;
-import java.io.IOException;
-import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
+import dev.stardust.cluster.protocol.ClusterException;
 import java.io.EOFException;
+import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** A bundle on a web server, read by ranges (RFC 9110, 14), which grow while it is read in order. */
 final class WebBytes implements BundleBytes {
@@ -88,7 +88,8 @@ final class WebBytes implements BundleBytes {
             } catch (IOException e) {
                 if (tried == TRIES) {
                     throw new BundleException(
-                            "cannot read " + this + " (" + String.valueOf(e.getMessage()).replaceAll("\\p{Cntrl}", "?")
+                            "cannot read " + this + " ("
+                                    + String.valueOf(e.getMessage()).replaceAll("\\p{Cntrl}", "?")
                                     + "): check the address, or try again later",
                             e);
                 }
@@ -130,11 +131,11 @@ final class WebBytes implements BundleBytes {
     private byte[] part(HttpURLConnection http, long at, int most) throws IOException {
         requirePart(http.getResponseCode());
         Matcher range = RANGE.matcher(String.valueOf(http.getHeaderField("Content-Range")));
-        long length = range.matches() && Long.parseLong(range.group(1)) == at
-                ? Long.parseLong(range.group(2)) - at + 1
-                : 0;
+        long length =
+                range.matches() && Long.parseLong(range.group(1)) == at ? Long.parseLong(range.group(2)) - at + 1 : 0;
         if (length < 1 || length > most) {
-            throw new BundleException("the server of " + this + " sends other parts than are asked for: download the file");
+            throw new BundleException(
+                    "the server of " + this + " sends other parts than are asked for: download the file");
         }
         long total = Long.parseLong(range.group(3));
         if (size >= 0 && total != size) {

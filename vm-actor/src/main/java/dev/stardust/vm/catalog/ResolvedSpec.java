@@ -3,14 +3,12 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.boot.BootSpec;
-import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
-import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
@@ -20,7 +18,6 @@ import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
@@ -63,7 +60,6 @@ public record ResolvedSpec(
         Boolean itself) {
     /** Begins what is the base of a VM that was spared its boot; no base of a user is called so. */
     private static final String BOOT = "boot:";
-
 
     public ResolvedSpec {
         hypervisor = hypervisor == null ? Hypervisor.AUTO : hypervisor;
@@ -508,5 +504,4 @@ public record ResolvedSpec(
     private String volumeNames() {
         return extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
     }
-
 }

@@ -118,7 +118,9 @@ public final class SpecChange {
     /** How large a volume is, is its own matter: it grows only while no VM has it. */
     private static JsonNode compared(ResolvedSpec spec) {
         ResolvedSpec wanted = spec.asWanted();
-        return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream().map(volume -> volume.sized(0)).toList()));
+        return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream()
+                .map(volume -> volume.sized(0))
+                .toList()));
     }
 
     private static void addExtras(JsonNode old, JsonNode now, Set<String> different) {

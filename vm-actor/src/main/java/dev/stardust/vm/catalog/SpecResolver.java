@@ -2,29 +2,19 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.catalog.ResolvedSpec.Nic;
+import dev.stardust.vm.catalog.ResolvedSpec.Sizes;
 import dev.stardust.vm.device.DeviceKinds;
-import dev.stardust.vm.network.GuestNic;
-import dev.stardust.vm.network.NicSpec;
-import dev.stardust.vm.network.PortForward;
-import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.VmSpec;
-import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
-import dev.stardust.vm.catalog.ResolvedSpec.Disk;
-import dev.stardust.vm.catalog.ResolvedSpec.Nic;
-import dev.stardust.vm.catalog.ResolvedSpec.Sizes;
 
 /** Looks up the images, bases and kernels that a VM's spec names. */
 final class SpecResolver {

@@ -1,11 +1,8 @@
 package dev.stardust.vm.disk;
 
-import java.util.concurrent.ConcurrentHashMap;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.machine.LocalMachine;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
@@ -13,14 +10,10 @@ import dev.stardust.vm.worker.WorkerOp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
-import java.util.function.Function;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * In a worker: a machine's RAM is written into a folder, since it is the worker's alone, and its disks are frozen. All of RAM is written
@@ -63,7 +56,13 @@ public final class BaseExport {
     /** The operations for a worker. */
     public static Map<String, WorkerOp> ops() {
         Map<HostedMachine, BaseExport> all = new ConcurrentHashMap<>();
-        return Map.of(OP, op(all, BaseExport::export), AHEAD, op(all, BaseExport::ahead), DONE, op(all, (export, args) -> export.done()));
+        return Map.of(
+                OP,
+                op(all, BaseExport::export),
+                AHEAD,
+                op(all, BaseExport::ahead),
+                DONE,
+                op(all, (export, args) -> export.done()));
     }
 
     @FunctionalInterface
@@ -76,7 +75,8 @@ public final class BaseExport {
         return (args, vm, events) -> {
             BaseExport export = all.computeIfAbsent(vm, first -> {
                 BaseExport made = new BaseExport(vm);
-                if (!vm.beforeDestroy(() -> CompletableFuture.runAsync(made::end).whenCompleteAsync((done, failure) -> all.remove(vm)))) {
+                if (!vm.beforeDestroy(() ->
+                        CompletableFuture.runAsync(made::end).whenCompleteAsync((done, failure) -> all.remove(vm)))) {
                     throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is being destroyed");
                 }
                 return made;
@@ -118,7 +118,7 @@ public final class BaseExport {
             return freeze(folder(args));
         }
         if (rounds == null || rounds.isFinished()) {
-done();
+            done();
             rounds = begin(args);
         }
         rounds.finish();

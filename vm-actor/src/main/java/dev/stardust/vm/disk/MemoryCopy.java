@@ -1,20 +1,16 @@
 package dev.stardust.vm.disk;
 
-import java.nio.file.Files;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import java.util.stream.LongStream;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
-import dev.stardust.hypervisor.memory.TouchedPages;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
+import java.util.stream.LongStream;
 
 /** Makes a new file the same as a guest's RAM, round by round: what the file has already is not written, and zero pages stay holes. */
 final class MemoryCopy implements AutoCloseable {

@@ -1,10 +1,10 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.vm.qemu.QemuMachine;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import java.nio.file.Path;
-import java.io.IOException;
 import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.vm.qemu.QemuMachine;
+import java.io.IOException;
+import java.nio.file.Path;
 
 /** A guest's RAM on its way into a file, by the log of written pages that migrations go by. */
 final class MemoryRounds implements AutoCloseable {

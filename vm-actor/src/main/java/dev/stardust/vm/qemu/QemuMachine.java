@@ -166,7 +166,7 @@ public final class QemuMachine implements LocalMachine {
                 throw new MachineException("its writes are not being logged");
             }
             if (life.running()) {
-parts.refresh(); // Else its pause has.
+                parts.refresh(); // Else its pause has.
                 dirty.look(into);
             } else {
                 dirty.all(into);

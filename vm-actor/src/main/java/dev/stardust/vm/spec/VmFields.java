@@ -8,7 +8,6 @@ import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceOption;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -194,10 +193,12 @@ final class VmFields {
                 .filter(words -> !words.isEmpty())
                 .collect(Collectors.joining(" "));
         if (in.has("cmdline") && in.has("base")) {
-in.error("cmdline", "the kernel of a base has started already: leave this out");
-}
-if (line.length() > MAX_ARGS_BYTES) {
-            in.error(args.isEmpty() ? "cmdline" : "args", "at most " + MAX_ARGS_BYTES + " bytes are allowed, these are " + line.length());
+            in.error("cmdline", "the kernel of a base has started already: leave this out");
+        }
+        if (line.length() > MAX_ARGS_BYTES) {
+            in.error(
+                    args.isEmpty() ? "cmdline" : "args",
+                    "at most " + MAX_ARGS_BYTES + " bytes are allowed, these are " + line.length());
         }
         return line;
     }

@@ -1,6 +1,5 @@
 package dev.stardust.vm.bundle;
 
-import dev.stardust.vm.spec.VolumeMount;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -13,6 +12,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

@@ -1,26 +1,27 @@
 package dev.stardust.vm.bundle;
 
-import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.io.IOException;
-import java.nio.file.Files;
-import org.junit.jupiter.api.BeforeEach;
-import java.nio.file.Path;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.io.TempDir;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.util.Arrays;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.stardust.chunk.manifest.Progress;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class WebBundleTest {
@@ -58,7 +59,8 @@ class WebBundleTest {
         }
         int size = file.length + (how.equals("replaced") ? number : 0);
         http.getResponseHeaders().add("Content-Range", "bytes " + from + "-" + to + "/" + size);
-        http.getResponseHeaders().add("Location", how.equals("307") ? "file:///x" : address(how.equals("308") ? how : "good"));
+        http.getResponseHeaders()
+                .add("Location", how.equals("307") ? "file:///x" : address(how.equals("308") ? how : "good"));
         http.getResponseHeaders().add("Connection", "close");
         try (http) {
             http.sendResponseHeaders(how.matches("[0-9]+") ? Integer.parseInt(how) : 206, 0);
@@ -95,16 +97,33 @@ class WebBundleTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"200,sends no parts", "404,answers 404", "307,only HTTPS is followed", "308,on and on", "503,try again later", "elsewhere,other parts", "replaced,was replaced", "flipped,is damaged"})
+    @CsvSource({
+        "200,sends no parts",
+        "404,answers 404",
+        "307,only HTTPS is followed",
+        "308,on and on",
+        "503,try again later",
+        "elsewhere,other parts",
+        "replaced,was replaced",
+        "flipped,is damaged"
+    })
     void whatIsWrongIsToldWithoutTheQuery(String how, String words) {
         String why = assertThrows(BundleException.class, () -> unpacked(how)).getMessage();
         assertTrue(why.contains(words) && !why.contains("secret"), why);
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"http://", "http:///x", "http://127.0.0.1:99999/x", "http://ann:secret@127.0.0.1/x", "http://127.0.0.1/a b"})
+    @ValueSource(
+            strings = {
+                "http://",
+                "http:///x",
+                "http://127.0.0.1:99999/x",
+                "http://ann:secret@127.0.0.1/x",
+                "http://127.0.0.1/a b"
+            })
     void whatIsNoAddressIsRefused(String typed) {
-        String why = assertThrows(BundleException.class, () -> BundleFile.open(typed)).getMessage();
+        String why = assertThrows(BundleException.class, () -> BundleFile.open(typed))
+                .getMessage();
         assertTrue(why.contains("no address") && !why.contains("secret"), why);
     }
 }

@@ -1,14 +1,15 @@
 package dev.stardust.vm.worker;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
 import dev.stardust.vm.disk.BaseExport;
-import java.util.Map;
-import java.util.Arrays;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.Map;
 import java.util.concurrent.Callable;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 
 /** Has workers write the memory of their machines out. */
 final class Exports {
@@ -33,6 +34,8 @@ final class Exports {
     }
 
     private static void ask(RemoteMachine machine, String op, Path folder) {
-        machine.request(op, Map.of("folder", folder.toString()), LIMIT).toCompletableFuture().join();
+        machine.request(op, Map.of("folder", folder.toString()), LIMIT)
+                .toCompletableFuture()
+                .join();
     }
 }

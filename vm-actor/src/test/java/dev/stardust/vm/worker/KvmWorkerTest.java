@@ -141,10 +141,10 @@ class KvmWorkerTest {
         assertEquals(1, vcpuThreads(machine.workerPid(), "a"));
 
         Exports.assertRoundsMissNothing(machine, folder("a"), () -> {
-beatsAfter("a", beats("a") + 2);
-return null;
-});
-long beats = beats("a");
+            beatsAfter("a", beats("a") + 2);
+            return null;
+        });
+        long beats = beats("a");
         MachineState state = await(machine.saveState());
         assertTrue(state.bytes().length > 0);
         assertEquals(beats, beats("a"));

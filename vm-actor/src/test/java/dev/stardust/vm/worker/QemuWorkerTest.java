@@ -249,8 +249,8 @@ class QemuWorkerTest {
             await(clone.restoreState(state));
             await(clone.resume());
             assertEquals(Phase.RUNNING, await(clone.status()).phase());
-assertRoundsMissNothing(clone);
-}
+            assertRoundsMissNothing(clone);
+        }
         assertFalse(Arrays.mismatch(before, Files.readAllBytes(base)) >= 0, "the base has changed");
         // A page of the base that neither wrote is one for both.
         long shared = qemus("one").mapToLong(p -> sharedOf(p.pid(), base)).sum();
@@ -258,13 +258,13 @@ assertRoundsMissNothing(clone);
     }
 
     private void assertRoundsMissNothing(RemoteMachine machine) throws Exception {
-Exports.assertRoundsMissNothing(machine, data.resolve("vms").resolve(machine.name()), () -> {
-Thread.sleep(500);
-return null;
-});
-}
+        Exports.assertRoundsMissNothing(machine, data.resolve("vms").resolve(machine.name()), () -> {
+            Thread.sleep(500);
+            return null;
+        });
+    }
 
-/** KiB of that file's mapping that other processes have mapped too, by proc(5). */
+    /** KiB of that file's mapping that other processes have mapped too, by proc(5). */
     private static long sharedOf(long pid, Path file) {
         try {
             String maps = Files.readString(Path.of("/proc/" + pid + "/smaps"), StandardCharsets.ISO_8859_1);
