@@ -28,7 +28,7 @@
     <!-- Modules that have tests of our own VMM (tag kvm) say so: else a JVM would be started to find none. -->
     <vmm.tests.none>true</vmm.tests.none>
     <ordinary.tests.none>false</ordinary.tests.none>
-    <portable.tests.none>false</portable.tests.none>
+    <linux.tests.none>false</linux.tests.none>
     <vmm.tests.jvm>${java.home}/bin/java</vmm.tests.jvm>
     <vmm.tests.jvms>1</vmm.tests.jvms>
     <!-- One where guests are emulated, which now and then come to a standstill or are late. -->

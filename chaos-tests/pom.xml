@@ -59,7 +59,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- Afterwards, alone: a lab machine takes every core. -->
+            <!-- Not beside clusters that must settle in time: a lab machine takes a core or two. -->
             <id>linux</id>
             <goals>
               <goal>test</goal>
@@ -67,6 +67,7 @@
             <phase>test</phase>
             <configuration>
               <forkCount>1</forkCount>
+              <skip>${linux.tests.none}</skip>
               <groups>linux</groups>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux</reportsDirectory>
             </configuration>
@@ -79,7 +80,7 @@
             </goals>
             <phase>test</phase>
             <configuration>
-              <skip>${portable.tests.none}</skip>
+              <skip>${linux.tests.none}</skip>
               <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <forkCount>1</forkCount>
               <groups>linux-portable</groups>

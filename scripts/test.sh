@@ -6,6 +6,7 @@ run_tests() { # test or soak, arguments
   local only="" soak="" maven=(-B)
   [ "$1" = test ] || soak=1
   shift
+  if [ -n "$soak" ]; then require_terminals soak tests "$@"; else require_terminals test "$@"; fi
   local usage="usage: stardust test [--only MODULE|CLASS|unit|demo|chaos|linux|linux-portable|store]
        [--hypervisor auto|kvm|qemu] [--without-kvm] [--linux=auto|host|lab]"
   while [ $# -gt 0 ]; do
@@ -48,32 +49,50 @@ run_tests() { # test or soak, arguments
 
 # All tests, also when some fail: the end tells which.
 test_all() {
-  local status=0 lab_tests="" log="$root/target/lab-tests.log"
+  local status=0 labs log="$root/target/lab-tests.log"
   maven+=(-Dmaven.test.failure.ignore=true)
-  if [ "$vmm_place" = lab ]; then
-    # A lab takes one processor, and most of these tests start JVMs in it: other tests run meanwhile.
-    stage "tests of our own VMM begin in a lab machine; their output comes when they have ended"
-    mkdir -p "$root/target"
-    (cd "$root" && mvn "${maven[@]}" -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false \
-      -pl hypervisor-native,vm-actor,migration,ops -am test) >"$log" 2>&1 &
-    lab_tests=$!
-    maven+=(-Dvmm.tests.none=true)
-  fi
+  mkdir -p "$root/target"
+  # A lab takes one processor: other tests run meanwhile.
+  stage "tests of our own VMM begin beside the others; their output comes when they have ended"
+  test_beside >"$log" 2>&1 &
+  labs=$!
+  [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
   test_part unit || status=1
-  if [ -n "$lab_tests" ]; then
-    # What depends least on time fills the other processor, and stands back where both want one.
-    test_part linux-portable nice || status=1
-    maven+=(-Dportable.tests.none=true)
-    stage "waiting for the tests of our own VMM"
-    wait "$lab_tests" || status=1
-    grep -E 'Tests run:|ERROR|FAIL|Flake' "$log" || true
-  fi
+  test_part linux-portable || status=1
+  stage "waiting for the tests of our own VMM"
+  wait "$labs" || status=1
+  grep -E 'Tests run:|ERROR|FAIL|Flake' "$log" || true
+  maven+=(-Dlinux.tests.none=true)
   # Not beside those: how soon a cluster settles is a matter of processors.
   test_part chaos || status=1
   return "$status"
 }
 
-test_part() { # name [what runs it]
+# What may need a lab, one after the other; in a shell of its own.
+test_beside() {
+  local status=0
+  maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
+  if [ "$vmm_place" = lab ]; then
+    (cd "$root" && mvn "${maven[@]}" -pl hypervisor-native,vm-actor,migration,ops -am test) || status=1
+  fi
+  maven+=(-Dvmm.tests.none=true)
+  test_part linux || status=1
+  return "$status"
+}
+
+# Some sandboxes bind the device of pseudo terminals alone, and the kernel then finds no folder of them beside it.
+require_terminals() { # the command line
+  ! (: <>/dev/ptmx) 2>/dev/null || return 0
+  local mend='mount --bind /dev/pts/ptmx /dev/ptmx'
+  if unshare --mount sh -c "$mend && : <>/dev/ptmx" 2>/dev/null; then
+    echo "stardust: /dev/ptmx opens no terminal: the tests get /dev/pts/ptmx in its place, in mounts of their own"
+    exec unshare --mount sh -c "$mend"' && exec "$@"' sh "$root/stardust" "$@"
+  fi
+  echo "stardust: the tests need pseudo terminals, and /dev/ptmx opens none: mount devpts at /dev/pts, then $mend" >&2
+  exit "$EXIT_REFUSED"
+}
+
+test_part() { # name
   local part=()
   case "$1" in
     unit) part+=(-pl '!chaos-tests') ;;
@@ -95,7 +114,7 @@ test_part() { # name [what runs it]
       fi
       ;;
   esac
-  (cd "$root" && ${2:-} mvn "${maven[@]}" "${part[@]}" -Dsurefire.failIfNoSpecifiedTests=false verify) | with_stages
+  (cd "$root" && mvn "${maven[@]}" "${part[@]}" -Dsurefire.failIfNoSpecifiedTests=false verify) | with_stages
 }
 
 # Tests of our own VMM run on this host's KVM where that runs guests, else in a lab machine (docs/testing.md).

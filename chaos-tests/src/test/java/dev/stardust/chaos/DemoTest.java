@@ -27,6 +27,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -121,6 +122,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aSecondNodeProcessIsSeen() throws IOException {
         Process second = LookAlikeWorker.startNode(from.data());
         try {
@@ -137,6 +139,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aHostWithoutItsShareOfChunksIsSeen() throws IOException {
         Path segments = dead.data().resolve("segments");
         Path away = dead.data().resolve("segments-away");
@@ -150,6 +153,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void anotherImageThanTheGuestsReadIsSeen() throws IOException {
         Path image = folder.resolve("image-copy");
         Files.copy(Path.of(expected.image()), image);
@@ -165,6 +169,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aGuestThatReadAnotherDiskIsSeen() throws IOException {
         try (InPlace log = new InPlace(from.serialLog(vmOn(from)))) {
             log.replaceFirst("disk sha256=[0-9a-f]{8}", "disk sha256=00000000");
@@ -185,6 +190,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aGuestThatStandsStillIsSeen() throws IOException, InterruptedException {
         String vm = vmOn(from);
         Set<Integer> processes = new TreeSet<>();
@@ -209,6 +215,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aGuestThatComplainsIsSeen() throws IOException {
         try (InPlace log = new InPlace(from.serialLog(vmOn(from)))) {
             log.replaceFirst("^ready$", "error");
@@ -218,6 +225,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aMissingHeartbeatOfTheMigratedGuestIsSeen() throws IOException {
         long n = expected.heartbeatBeforeMigration() + 1;
         try (InPlace log = new InPlace(restarted.serialLog(expected.migrated()))) {
@@ -228,6 +236,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aVmThatIsLeftBehindOnTheSourceIsSeen() throws IOException {
         Path left = Files.createDirectories(from.data().resolve("vms").resolve(expected.migrated()));
         try {
@@ -239,6 +248,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aGuestThatStoodStillWithItsNodeIsSeen() throws IOException {
         String vm = expected.heartbeatsBeforeNodeKill().keySet().stream()
                 .filter(v -> !v.equals(expected.migrated()))
@@ -256,6 +266,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aVmThatTheRestartedNodeDoesNotShowIsSeen() throws IOException {
         try (LyingApi api =
                 new LyingApi(cluster.client(restarted), vmOn(restarted), vm -> vm.put("state", "unknown"))) {
@@ -265,6 +276,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aLostVmThatIsShownAsRunningIsSeen() throws IOException {
         String vm = expected.lost().keySet().iterator().next();
         try (LyingApi api = new LyingApi(cluster.client(restarted), vm, v -> v.put("state", "running"))) {
@@ -274,6 +286,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aGuestOfTheKilledHostThatRunsIsSeen() throws IOException {
         Process ghost =
                 LookAlikeWorker.start(expected.lost().keySet().iterator().next(), dead.data());

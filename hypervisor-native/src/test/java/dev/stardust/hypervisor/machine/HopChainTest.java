@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * length.
  */
 @Tag("kvm")
+@Tag("soak")
 class HopChainTest {
     private static final int HOPS = Integer.getInteger("stardust.hops", 8);
     private static final Pattern HEARTBEAT =

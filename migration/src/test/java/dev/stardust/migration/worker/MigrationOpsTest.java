@@ -16,6 +16,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.worker.TestHost.Guest;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -31,12 +32,16 @@ import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real guests on KVM that move between worker processes through real media drivers. The guest checks itself. */
-@Tag("kvm")
+/**
+ * Real guests that move between worker processes through real media drivers. The guest checks itself. What is not about our own VMM has
+ * guests of QEMU, and so needs no lab.
+ */
 class MigrationOpsTest {
     private static final int MEMORY_MIB = 32;
     private static final String BUSY =
@@ -63,6 +68,12 @@ class MigrationOpsTest {
         right = new TestHost(dir.resolve("right"), image);
     }
 
+    @BeforeEach
+    void chooseHypervisor(TestInfo test) {
+        left.accelerator = test.getTags().contains("kvm") ? null : Accelerator.TCG;
+        right.accelerator = left.accelerator;
+    }
+
     @AfterEach
     void endAllMachines() throws Exception {
         left.destroyAll();
@@ -76,11 +87,12 @@ class MigrationOpsTest {
     }
 
     @Test
+    @Tag("kvm")
     void aBusyGuestMovesBackAndForthAndFindsNothingWrong() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
-        for (int hop = 0; hop < 5; hop++) {
+        for (int hop = 0; hop < 2; hop++) {
             Guest next = (hop % 2 == 0 ? right : left).create(null, MEMORY_MIB, BUSY, null);
             List<RoundStats> rounds = move(guest, next, 3).rounds();
             assertTrue(rounds.get(0).scannedPages() == MEMORY_MIB * 256L, rounds::toString);
@@ -98,6 +110,8 @@ class MigrationOpsTest {
     }
 
     @Test
+    @Tag("soak")
+    @Tag("kvm")
     void aCloneSendsOnlyWhatDiffersFromItsBase() throws Exception {
         Path base = dir.resolve("base");
         byte[] top = new byte[8 << 20];

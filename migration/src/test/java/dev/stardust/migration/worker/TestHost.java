@@ -37,6 +37,10 @@ final class TestHost implements AutoCloseable {
 
     final Path data;
     final String endpoint;
+
+    /** Of the machines that {@link #create} makes; null for our own VMM. */
+    Accelerator accelerator;
+
     private final AeronDriver driver;
     private final Workers workers;
     private final Path extents;
@@ -99,13 +103,17 @@ final class TestHost implements AutoCloseable {
             endpoint = "127.0.0.1:" + free.getLocalPort();
         }
         driver = AeronDriver.start(data.resolve("run").resolve("aeron"));
-        WorkerSettings settings = WorkerSettings.of(
+        WorkerSettings settings = new WorkerSettings(
                 data.resolve("workers"),
                 "node-1",
                 "cluster-1",
                 System.getProperty("java.class.path"),
                 TestWorkerMain.class.getName(),
-                List.of());
+                List.of(),
+                WorkerSettings.DEFAULT_MAX_MACHINES,
+                Duration.ofSeconds(LIMIT_S),
+                Duration.ofSeconds(LIMIT_S),
+                true);
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {}
@@ -126,10 +134,10 @@ final class TestHost implements AutoCloseable {
     /** A machine "a" with files of its own, also kernel and base; one without a kernel waits to be received. */
     Guest create(Path kernel, int memoryMib, String commandLine, Path base) throws Exception {
         int number = machines++;
-        Path vms = data.resolve("vms");
+        Path vms = Files.createDirectories(data.resolve("vms").resolve("a"));
         Path log = vms.resolve("serial-" + number + ".log");
         DiskFiles disk = new DiskFiles(
-                extents.toString(),
+                copied(extents, vms),
                 vms.resolve("disk-" + number + ".delta").toString(),
                 "disk0",
                 false,
@@ -144,6 +152,7 @@ final class TestHost implements AutoCloseable {
                 log.toString(),
                 List.of(disk),
                 Devices.NONE,
+                accelerator,
                 "");
         return new Guest(this, await(workers.create(spec, false)), log);
     }

@@ -26,17 +26,17 @@ public final class DebianPackages {
 
     /** The name of the package that has the newest kernel for virtual machines. */
     public String newestKernel() throws IOException {
-        return ask(KERNEL, CLOUD_KERNEL, "apt-cache", "depends", CLOUD_KERNEL);
+        return ask(KERNEL, CLOUD_KERNEL, "depends");
     }
 
     /** The name of the package that has the newest kernel for machines of any kind. */
     public String newestKernelWithAllDrivers() throws IOException {
-        return ask(WHOLE_KERNEL, KERNEL_FOR_ALL, "apt-cache", "depends", KERNEL_FOR_ALL);
+        return ask(WHOLE_KERNEL, KERNEL_FOR_ALL, "depends");
     }
 
     /** The newest version of a package. */
     public String newestVersion(String name) throws IOException {
-        return ask(CANDIDATE, name, "apt-cache", "policy", name);
+        return ask(CANDIDATE, name, "policy");
     }
 
     /** That version of a package, downloaded unless it was before. */
@@ -71,13 +71,17 @@ public final class DebianPackages {
                 List.of("sh", "-c", download, "sh", into.toString(), name + "=" + version));
     }
 
-    private String ask(Pattern pattern, String name, String... query) throws IOException {
+    private String ask(Pattern pattern, String name, String question) throws IOException {
+        // Container images keep no such index, and apt then takes seconds for each question. It renews one that is
+        // outdated.
+        Path index = Files.createDirectories(BuildCache.folder()).resolve("apt-index.bin");
+        List<String> query = List.of("apt-cache", "-o", "Dir::Cache::pkgcache=" + index, question, name);
         String purpose = "to find the package " + name;
-        Optional<String> answer = first(pattern, Tool.run(APT, purpose, List.of(query)));
+        Optional<String> answer = first(pattern, Tool.run(APT, purpose, query));
         if (answer.isEmpty() && !updated && ProcessUser.isRoot()) {
             updated = true;
             Tool.run(APT, purpose, List.of("apt-get", "-qq", "update"));
-            answer = first(pattern, Tool.run(APT, purpose, List.of(query)));
+            answer = first(pattern, Tool.run(APT, purpose, query));
         }
         return answer.orElseThrow(() -> new IOException("apt knows no package " + name
                 + "; run: sudo apt-get update (it needs Debian's repositories for amd64, which other distributions' hosts"

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What a node tells of the devices of our own VMM. */
 @Tag("kvm")
+@Tag("soak")
 class DeviceFaultsTest {
     private static final int LIMIT_S = 240;
 

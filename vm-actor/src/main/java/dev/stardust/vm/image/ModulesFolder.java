@@ -1,6 +1,7 @@
 package dev.stardust.vm.image;
 
 import dev.stardust.chunk.file.Tool;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -159,8 +160,8 @@ final class ModulesFolder {
                     .sorted(Comparator.comparing(Path::toString))
                     .toList();
         }
-        try (TarArchiveOutputStream out =
-                new TarArchiveOutputStream(Files.newOutputStream(tar), StandardCharsets.UTF_8.name())) {
+        try (TarArchiveOutputStream out = new TarArchiveOutputStream(
+                new BufferedOutputStream(Files.newOutputStream(tar), 1 << 16), StandardCharsets.UTF_8.name())) {
             out.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
             for (Path file : all) {
                 TarArchiveEntry entry =

@@ -222,6 +222,7 @@ class KvmWorkerTest {
     }
 
     @Test
+    @Tag("soak")
     void guestsReadTheirDisksWhileCollectionsFreeAndMoveOtherChunks() throws Exception {
         byte[] image = new byte[4 << 20];
         new Random(3).nextBytes(image);
@@ -380,6 +381,7 @@ class KvmWorkerTest {
     }
 
     @Test
+    @Tag("soak")
     void aGuestThatAttacksItsDevicesIsToldOfAndHarmsNobodyElse() throws Exception {
         RemoteMachine other = await(workers.create(spec("other", kernel, "hb_ms=100"), false));
         await(other.resume());
@@ -426,6 +428,7 @@ class KvmWorkerTest {
     }
 
     @Test
+    @Tag("soak")
     void aNetworkWithoutATapIsAConnectionToASocketAsLongAsTheMachineLives() throws Exception {
         Path socket = folder("a").resolve("network.sock");
         Nic nic = new Nic(null, socket.toString(), "02:53:44:00:01:02", 1500, 0);
@@ -446,6 +449,7 @@ class KvmWorkerTest {
     }
 
     @Test
+    @Tag("soak")
     void aKilledWorkerTakesItsGuestsAndNoOther() throws Exception {
         RemoteMachine victim = await(workers.create(spec("victim", kernel, "hb_ms=100"), true));
         RemoteMachine other = await(workers.create(spec("other", kernel, "hb_ms=100"), false));
