@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.boot;
 
+import java.nio.file.Path;
 import dev.stardust.hypervisor.boot.BootSpec.Protocol;
 
 /** Puts a kernel with all it is handed into a machine's memory. */
@@ -14,8 +15,8 @@ public final class BootLoader {
      */
     public static EntryState load(BootSpec spec, BootTarget target) {
         try (BootFile kernel = BootFile.open("kernel", spec.kernel())) {
-            if (!spec.modules().isEmpty() && !MultibootKernel.isOne(kernel)) {
-                throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
+            if (!spec.modules().isEmpty()) {
+requireTakesModules(spec.kernel());
             }
             EntryState entry =
                     switch (spec.protocol()) {
@@ -50,4 +51,13 @@ public final class BootLoader {
         boolean isPvh = PvhBoot.hasEntry(elf) && !CommandLine.isBare(elf);
         return isPvh ? PvhBoot.load(elf, spec, target) : Elf64Boot.load(elf, spec, target);
     }
+
+/** Refuses a kernel that takes no modules, by a {@link BootException}. */
+public static void requireTakesModules(Path file) {
+try (BootFile kernel = BootFile.open("kernel", file)) {
+if (!MultibootKernel.isOne(kernel)) {
+throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
+}
+}
+}
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import picocli.CommandLine.ParameterException;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -78,6 +79,9 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(names = "--initrd", paramLabel = "FILE", description = "the kernel's initial RAM disk")
     private Path initrd;
+
+@Option(names = "--module", paramLabel = "FILE[,WORDS]", description = "a file for a Multiboot kernel, and the words that it gets with that (repeatable)")
+private List<String> modules = List.of();
 
     @Option(
             names = {"--cmdline", "--args"},
@@ -171,6 +175,9 @@ final class RunCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+if (!modules.isEmpty() && kernel == null) {
+throw new ParameterException(spec.commandLine(), "--module is for a Multiboot kernel: name one by --kernel");
+}
         if (word != null && BundleRun.isNamedBy(word)) {
             return runBundle();
         }
@@ -205,7 +212,10 @@ final class RunCommand implements Callable<Integer> {
         put(vm, "base", base);
         put(vm, "kernel", absolute(kernel));
         put(vm, "initrd", absolute(initrd));
-        put(vm, "boot", how);
+        if (!modules.isEmpty()) {
+vm.put("modules", modules.stream().map(RunCommand::module).toList());
+}
+put(vm, "boot", how);
         put(vm, "args", args);
         put(vm, "cd", cd);
         put(vm, "isoEntry", isoEntry);
@@ -331,7 +341,12 @@ final class RunCommand implements Callable<Integer> {
         });
     }
 
-    private static String absolute(Path file) {
+    private static Map<String, String> module(String typed) {
+String[] parts = typed.split(",", 2);
+return Map.of("path", absolute(Path.of(parts[0])), "args", parts.length == 1 ? "" : parts[1]);
+}
+
+private static String absolute(Path file) {
         return file == null ? null : file.toAbsolutePath().normalize().toString();
     }
 

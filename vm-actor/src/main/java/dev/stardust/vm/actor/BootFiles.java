@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import java.util.List;
+import java.util.ArrayList;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
@@ -56,7 +58,11 @@ final class BootFiles {
         }
         String kernel =
                 boot.kernel() == null ? TestGuest.extract(folder).toString() : copied("kernel", boot.kernel(), folder);
-        return boot.withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
+        List<Boot.Loaded> modules = new ArrayList<>();
+for (Boot.Loaded module : boot.modules()) {
+modules.add(new Boot.Loaded(copied("module-" + modules.size(), module.path(), folder), module.args()));
+}
+return boot.withModules(modules).withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
     }
 
     /** The Linux of the VM's image: these files are the same for all VMs, so no VM has a copy. */
@@ -92,7 +98,7 @@ final class BootFiles {
 
     private static String copied(String what, String file, Path folder) throws IOException {
         Path source = Path.of(file);
-        if (!Files.isReadable(source)) {
+        if (!Files.isReadable(source) || !Files.isRegularFile(source)) {
             throw new IOException(what + " " + file + " cannot be read on this host: "
                     + (file.equals(SEABIOS) ? "install the package seabios" : "copy it there"));
         }

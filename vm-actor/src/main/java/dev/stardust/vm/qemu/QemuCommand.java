@@ -1,5 +1,7 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.hypervisor.boot.BootLoader;
+import java.util.stream.Collectors;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineException;
@@ -114,7 +116,11 @@ final class QemuCommand {
         add("-kernel", boot.kernel().toString(), "-append", boot.commandLine());
         if (boot.initrd() != null) {
             add("-initrd", boot.initrd().toString());
-        }
+        } else if (!boot.modules().isEmpty()) {
+BootLoader.requireTakesModules(boot.kernel()); // Else QEMU would take them for an initrd.
+// They lie in the folder that it runs in, whose path may have the blank that ends a name here.
+add("-initrd", boot.modules().stream().map(module -> escaped(module.path().getFileName() + " " + module.commandLine())).collect(Collectors.joining(",")));
+}
     }
 
     private void consoles() {

@@ -1,5 +1,8 @@
 package dev.stardust.vm.spec;
 
+import java.util.List;
+import dev.stardust.hypervisor.boot.BootModule;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.boot.BootSpec;
 import java.nio.file.Path;
 
@@ -11,8 +14,12 @@ import java.nio.file.Path;
  * @param args the kernel's command line
  * @param protocol how the kernel is started
  * @param isoEntry which entry of the CD's boot menu: number, title or id; null for the one that is started unasked
+ * @param modules what a Multiboot kernel finds in memory; not written if there are none, for older workers
  */
-public record Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry) {
+public record Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry, @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Loaded> modules) {
+    /** A file by its absolute path, and the words that the kernel gets with it. */
+    public record Loaded(String path, String args) {}
+
     /** The built-in test guest without words. */
     public static final Boot TEST_GUEST = of(null, "");
 
@@ -24,20 +31,31 @@ public record Boot(String kernel, String initrd, String args, BootSpec.Protocol 
     public Boot {
         args = args == null ? "" : args;
         protocol = protocol == null ? BootSpec.Protocol.AUTO : protocol;
+modules = modules == null ? List.of() : List.copyOf(modules);
     }
+
+/** One without modules. */
+public Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry) {
+this(kernel, initrd, args, protocol, isoEntry, null);
+}
+
+/** The same with other modules. */
+public Boot withModules(List<Loaded> others) {
+return new Boot(kernel, initrd, args, protocol, isoEntry, others);
+}
 
     /** The same from other files. */
     public Boot withFiles(String kernelFile, String initrdFile) {
-        return new Boot(kernelFile, initrdFile, args, protocol, isoEntry);
+        return new Boot(kernelFile, initrdFile, args, protocol, isoEntry, modules);
     }
 
     /** The same with words before its own on the command line. */
     public Boot withArgs(String before) {
-        return new Boot(kernel, initrd, (before + " " + args).strip(), protocol, isoEntry);
+        return new Boot(kernel, initrd, (before + " " + args).strip(), protocol, isoEntry, modules);
     }
 
     /** The same for the hypervisor. */
     public BootSpec toBootSpec() {
-        return new BootSpec(Path.of(kernel), initrd == null ? null : Path.of(initrd), args, protocol);
+        return new BootSpec(Path.of(kernel), initrd == null ? null : Path.of(initrd), args, protocol, modules.stream().map(module -> new BootModule(Path.of(module.path()), module.args())).toList());
     }
 }
