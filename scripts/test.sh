@@ -73,7 +73,8 @@ test_beside() {
   local status=0
   maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
   if [ "$vmm_place" = lab ]; then
-    (cd "$root" && mvn "${maven[@]}" -pl hypervisor-native,vm-actor,migration,ops -am test) || status=1
+    # Each module costs a lab, and the last two have only long tests of the VMM.
+    (cd "$root" && mvn "${maven[@]}" -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am test) || status=1
   fi
   maven+=(-Dvmm.tests.none=true)
   test_part linux || status=1

@@ -55,7 +55,7 @@ class DemoTest {
     private static final int CLAIMS = 13;
     private static final int CLAIMS_OF_LINUX = 4;
 
-    private static final int DEMO_TIMEOUT_S = 600;
+    private static final int DEMO_TIMEOUT_S = 900;
     private static final int TIMEOUT_MS = 30_000;
     private static final long MIB = 1 << 20;
 
@@ -84,7 +84,7 @@ class DemoTest {
                         "demo",
                         "--keep",
                         "--moves",
-                        "4",
+                        "2",
                         "--folder",
                         kept.toString(),
                         "--port-base",

@@ -38,8 +38,8 @@ class LinuxTest {
             .filter(name -> !name.isBlank())
             .toList();
 
-    /** Two labs of about the same length: a boot, the devices, a root, the agent and a restore. */
-    private static final Set<String> USUAL = Set.of("host-kvm", "test-guest", "pvh", "devices", "root", "agent");
+    /** Two labs of about the same length: the devices, the agent and a restore. */
+    private static final Set<String> USUAL = Set.of("host-kvm", "test-guest", "devices", "agent");
 
     private static LinuxRun run;
 

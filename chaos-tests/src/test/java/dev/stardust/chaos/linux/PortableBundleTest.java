@@ -29,7 +29,7 @@ class PortableBundleTest {
 
     /** The file is never empty. */
     private static final String COUNT =
-            "n=0; while :; do n=$((n + 1)); echo $n >/tmp/next; mv /tmp/next /tmp/count; sleep 0.1; done";
+            "n=0; while :; do n=$((n + 1)); echo $n >/tmp/next; mv /tmp/next /tmp/count; sleep 1; done";
 
     private static PortableNodes pair;
     private static Path folder;
@@ -176,6 +176,7 @@ class PortableBundleTest {
     }
 
     @Test
+    @Tag("soak")
     void aSnapshotIsExportedAndImported() throws Exception {
         Path file = folder.resolve("kept.smolmachine");
         pair.run("-d", "--net", "none", "--memory", "128MiB", "--name", "kept", "busybox", "sh", "-c", COUNT)

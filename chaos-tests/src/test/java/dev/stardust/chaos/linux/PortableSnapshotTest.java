@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
 class PortableSnapshotTest {
-    private static final String COUNT = "n=0; while :; do n=$((n + 1)); echo $n >/tmp/count; sleep 0.1; done";
+    private static final String COUNT = "n=0; while :; do n=$((n + 1)); echo $n >/tmp/count; sleep 1; done";
 
     private static PortableNodes pair;
 
@@ -120,7 +120,7 @@ class PortableSnapshotTest {
                         "first",
                         "-p",
                         "127.0.0.1:" + port + ":80",
-                        "debian",
+                        "busybox",
                         "sh",
                         "-c",
                         COUNT)
@@ -148,7 +148,7 @@ class PortableSnapshotTest {
             pair.shell(copy, "echo own >/root/shared");
         }
         assertEquals("of all\n", pair.shell("first", "cat /root/shared"));
-        pair.run("-d", "--memory", "128MiB", "-p", port + ":80", "debian", "sleep", "9")
+        pair.run("-d", "--memory", "128MiB", "-p", port + ":80", "busybox", "sleep", "9")
                 .refused(125, "port " + port, "leads to VM first");
         Cli.Answer taken = pair.cli().run("clone", "first", "--name", "far");
         assertEquals(4, taken.code());

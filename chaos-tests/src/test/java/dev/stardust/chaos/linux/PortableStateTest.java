@@ -1,11 +1,11 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.report.GuestRunner;
-import dev.stardust.chaos.External;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.report.GuestRunner;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -124,19 +124,45 @@ class PortableStateTest {
                 .ok();
     }
 
-@Test
-@Timeout(240)
-void aMultibootKernelFindsItsModules(PortableNodes pair, @TempDir Path folder) throws Exception {
-String kernel = folder.resolve("kernel").toString();
-External.run(60, List.of("gcc", "-nostdlib", "-static", "-no-pie", "-m32", "-DFLAGS=3", "-Wl,-Ttext=0x100000,--build-id=none,-z,noseparate-code,-N", "-o", kernel, "../hypervisor-native/src/test/resources/guests/multiboot1.S"));
-Path one = Files.writeString(folder.resolve("module one"), "the first module");
-Path two = Files.writeString(folder.resolve("two"), "the second module");
-for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
-pair.cli().run("run", "--name", "multi", "--hypervisor", hypervisor, "--kernel", kernel, "--module", one + ",fast, please", "--module", two.toString()).ok();
-pair.awaitState("multi", "ended");
-String log = pair.log("multi");
-assertTrue(log.matches("(?s).*fast, please.*the first module.*the second module.*"), hypervisor + ": " + log);
-pair.remove("multi");
-}
-}
+    @Test
+    @Timeout(240)
+    void aMultibootKernelFindsItsModules(PortableNodes pair, @TempDir Path folder) throws Exception {
+        String kernel = folder.resolve("kernel").toString();
+        External.run(
+                60,
+                List.of(
+                        "gcc",
+                        "-nostdlib",
+                        "-static",
+                        "-no-pie",
+                        "-m32",
+                        "-DFLAGS=3",
+                        "-Wl,-Ttext=0x100000,--build-id=none,-z,noseparate-code,-N",
+                        "-o",
+                        kernel,
+                        "../hypervisor-native/src/test/resources/guests/multiboot1.S"));
+        Path one = Files.writeString(folder.resolve("module one"), "the first module");
+        Path two = Files.writeString(folder.resolve("two"), "the second module");
+        for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
+            pair.cli()
+                    .run(
+                            "run",
+                            "--name",
+                            "multi",
+                            "--hypervisor",
+                            hypervisor,
+                            "--kernel",
+                            kernel,
+                            "--module",
+                            one + ",fast, please",
+                            "--module",
+                            two.toString())
+                    .ok();
+            pair.awaitState("multi", "ended");
+            String log = pair.log("multi");
+            assertTrue(
+                    log.matches("(?s).*fast, please.*the first module.*the second module.*"), hypervisor + ": " + log);
+            pair.remove("multi");
+        }
+    }
 }

@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.boot;
 
-import java.nio.file.Path;
 import dev.stardust.hypervisor.boot.BootSpec.Protocol;
+import java.nio.file.Path;
 
 /** Puts a kernel with all it is handed into a machine's memory. */
 public final class BootLoader {
@@ -16,7 +16,7 @@ public final class BootLoader {
     public static EntryState load(BootSpec spec, BootTarget target) {
         try (BootFile kernel = BootFile.open("kernel", spec.kernel())) {
             if (!spec.modules().isEmpty()) {
-requireTakesModules(spec.kernel());
+                requireTakesModules(spec.kernel());
             }
             EntryState entry =
                     switch (spec.protocol()) {
@@ -52,12 +52,12 @@ requireTakesModules(spec.kernel());
         return isPvh ? PvhBoot.load(elf, spec, target) : Elf64Boot.load(elf, spec, target);
     }
 
-/** Refuses a kernel that takes no modules, by a {@link BootException}. */
-public static void requireTakesModules(Path file) {
-try (BootFile kernel = BootFile.open("kernel", file)) {
-if (!MultibootKernel.isOne(kernel)) {
-throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
-}
-}
-}
+    /** Refuses a kernel that takes no modules, by a {@link BootException}. */
+    public static void requireTakesModules(Path file) {
+        try (BootFile kernel = BootFile.open("kernel", file)) {
+            if (!MultibootKernel.isOne(kernel)) {
+                throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
+            }
+        }
+    }
 }

@@ -88,11 +88,12 @@ class MigrationOpsTest {
 
     @Test
     @Tag("kvm")
+    @Tag("soak")
     void aBusyGuestMovesBackAndForthAndFindsNothingWrong() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
-        for (int hop = 0; hop < 2; hop++) {
+        for (int hop = 0; hop < 5; hop++) {
             Guest next = (hop % 2 == 0 ? right : left).create(null, MEMORY_MIB, BUSY, null);
             List<RoundStats> rounds = move(guest, next, 3).rounds();
             assertTrue(rounds.get(0).scannedPages() == MEMORY_MIB * 256L, rounds::toString);

@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.ParameterException;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -16,6 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -80,8 +80,11 @@ final class RunCommand implements Callable<Integer> {
     @Option(names = "--initrd", paramLabel = "FILE", description = "the kernel's initial RAM disk")
     private Path initrd;
 
-@Option(names = "--module", paramLabel = "FILE[,WORDS]", description = "a file for a Multiboot kernel, and the words that it gets with that (repeatable)")
-private List<String> modules = List.of();
+    @Option(
+            names = "--module",
+            paramLabel = "FILE[,WORDS]",
+            description = "a file for a Multiboot kernel, and the words that it gets with that (repeatable)")
+    private List<String> modules = List.of();
 
     @Option(
             names = {"--cmdline", "--args"},
@@ -175,9 +178,10 @@ private List<String> modules = List.of();
 
     @Override
     public Integer call() throws IOException {
-if (!modules.isEmpty() && kernel == null) {
-throw new ParameterException(spec.commandLine(), "--module is for a Multiboot kernel: name one by --kernel");
-}
+        if (!modules.isEmpty() && kernel == null) {
+            throw new ParameterException(
+                    spec.commandLine(), "--module is for a Multiboot kernel: name one by --kernel");
+        }
         if (word != null && BundleRun.isNamedBy(word)) {
             return runBundle();
         }
@@ -213,9 +217,9 @@ throw new ParameterException(spec.commandLine(), "--module is for a Multiboot ke
         put(vm, "kernel", absolute(kernel));
         put(vm, "initrd", absolute(initrd));
         if (!modules.isEmpty()) {
-vm.put("modules", modules.stream().map(RunCommand::module).toList());
-}
-put(vm, "boot", how);
+            vm.put("modules", modules.stream().map(RunCommand::module).toList());
+        }
+        put(vm, "boot", how);
         put(vm, "args", args);
         put(vm, "cd", cd);
         put(vm, "isoEntry", isoEntry);
@@ -342,11 +346,11 @@ put(vm, "boot", how);
     }
 
     private static Map<String, String> module(String typed) {
-String[] parts = typed.split(",", 2);
-return Map.of("path", absolute(Path.of(parts[0])), "args", parts.length == 1 ? "" : parts[1]);
-}
+        String[] parts = typed.split(",", 2);
+        return Map.of("path", absolute(Path.of(parts[0])), "args", parts.length == 1 ? "" : parts[1]);
+    }
 
-private static String absolute(Path file) {
+    private static String absolute(Path file) {
         return file == null ? null : file.toAbsolutePath().normalize().toString();
     }
 

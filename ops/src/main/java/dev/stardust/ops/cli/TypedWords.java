@@ -31,7 +31,7 @@ final class TypedWords {
             Map.entry("labels", "--label"),
             Map.entry("memory", "--memory"),
             Map.entry("modules", "--module"),
-Map.entry("name", "--name"),
+            Map.entry("name", "--name"),
             Map.entry("networks", "--net or --publish"),
             Map.entry("secrets", "--secret"),
             Map.entry("stopSignal", "--stop-signal"),

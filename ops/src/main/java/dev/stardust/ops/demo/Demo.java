@@ -9,6 +9,8 @@ import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -35,6 +37,7 @@ public final class Demo {
     private static final int GUEST_TIMEOUT_MS = 180_000;
     private static final int LEASE_TIMEOUT_MS = 60_000;
     private static final DebianImage IMAGE = new DebianImage(DebianImage.USUAL_SUITE, List.of(), 288L << 20);
+    private static final int EMULATED_MIB = 32;
     private static final String DEPLOYMENT = "examples/demo.yaml";
     private static final int EXIT_FAILED = 1;
     private static final int LOG_TAIL = 2;
@@ -115,7 +118,7 @@ public final class Demo {
 
         steps.begin("Making a Debian root filesystem, 288 MiB of ext4"
                 + (Files.exists(IMAGE.cached()) ? " (cached)" : " (mmdebstrap, cached for the next time)"));
-        Path image = IMAGE.make();
+        Path image = api.get("/node").at("/hypervisors/kvm/usable").asBoolean() ? IMAGE.make() : beginOf(IMAGE.make());
 
         steps.begin("Importing it into the chunk store: chunked, deduplicated, compressed, spread over the ring");
         JsonNode imported = Jobs.await(
@@ -367,5 +370,17 @@ public final class Demo {
         if (Files.exists(folder)) {
             LocalCluster.deleteTree(folder);
         }
+    }
+
+    private Path beginOf(Path image) throws IOException {
+        steps.say("emulated guests would hash all of it for minutes: they get its first " + EMULATED_MIB + " MiB");
+        Path begin = cluster.folder().resolve("disk.raw");
+        try (InputStream in = Files.newInputStream(image);
+                OutputStream to = Files.newOutputStream(begin)) {
+            for (int mib = 0; mib < EMULATED_MIB; mib++) {
+                to.write(in.readNBytes(1 << 20));
+            }
+        }
+        return begin;
     }
 }

@@ -44,7 +44,7 @@ public final class LinuxShow {
     private static final int PAGE_BYTES = 8192;
 
     /** So many records the guest writes before it has read one back. */
-    private static final int RECORDS_UNREAD = 31;
+    private static final int RECORDS_UNREAD = 7;
 
     private final Steps steps;
     private final int moves;

@@ -1,7 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.util.List;
-import java.util.ArrayList;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
@@ -17,6 +15,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 
 /** What VMs start with: files that their workers can read. */
@@ -59,10 +59,11 @@ final class BootFiles {
         String kernel =
                 boot.kernel() == null ? TestGuest.extract(folder).toString() : copied("kernel", boot.kernel(), folder);
         List<Boot.Loaded> modules = new ArrayList<>();
-for (Boot.Loaded module : boot.modules()) {
-modules.add(new Boot.Loaded(copied("module-" + modules.size(), module.path(), folder), module.args()));
-}
-return boot.withModules(modules).withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
+        for (Boot.Loaded module : boot.modules()) {
+            modules.add(new Boot.Loaded(copied("module-" + modules.size(), module.path(), folder), module.args()));
+        }
+        return boot.withModules(modules)
+                .withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
     }
 
     /** The Linux of the VM's image: these files are the same for all VMs, so no VM has a copy. */

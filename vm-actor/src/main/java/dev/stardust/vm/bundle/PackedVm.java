@@ -52,7 +52,9 @@ public record PackedVm(String made, ResolvedSpec vm) {
      * @throws ClusterException REFUSED that says what it has of its host
      */
     public static PackedVm of(ResolvedSpec saved, String made, boolean disksAlone) {
-        if (saved.boot().kernel() != null || saved.boot().initrd() != null || !saved.boot().modules().isEmpty()) {
+        if (saved.boot().kernel() != null
+                || saved.boot().initrd() != null
+                || !saved.boot().modules().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "VM " + saved.name() + " starts a kernel that is a file of its host ("

@@ -1,7 +1,6 @@
 package dev.stardust.vm.qemu;
 
 import dev.stardust.hypervisor.boot.BootLoader;
-import java.util.stream.Collectors;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineException;
@@ -11,6 +10,7 @@ import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /** The command line of QEMU for a machine. Sockets are named without their folder, which QEMU runs in. */
 final class QemuCommand {
@@ -117,10 +117,14 @@ final class QemuCommand {
         if (boot.initrd() != null) {
             add("-initrd", boot.initrd().toString());
         } else if (!boot.modules().isEmpty()) {
-BootLoader.requireTakesModules(boot.kernel()); // Else QEMU would take them for an initrd.
-// They lie in the folder that it runs in, whose path may have the blank that ends a name here.
-add("-initrd", boot.modules().stream().map(module -> escaped(module.path().getFileName() + " " + module.commandLine())).collect(Collectors.joining(",")));
-}
+            BootLoader.requireTakesModules(boot.kernel()); // Else QEMU would take them for an initrd.
+            // They lie in the folder that it runs in, whose path may have the blank that ends a name here.
+            add(
+                    "-initrd",
+                    boot.modules().stream()
+                            .map(module -> escaped(module.path().getFileName() + " " + module.commandLine()))
+                            .collect(Collectors.joining(",")));
+        }
     }
 
     private void consoles() {

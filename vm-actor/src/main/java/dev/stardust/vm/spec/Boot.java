@@ -1,10 +1,10 @@
 package dev.stardust.vm.spec;
 
-import java.util.List;
-import dev.stardust.hypervisor.boot.BootModule;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.hypervisor.boot.BootModule;
 import dev.stardust.hypervisor.boot.BootSpec;
 import java.nio.file.Path;
+import java.util.List;
 
 /**
  * What a VM starts. The files are on the hosts.
@@ -16,7 +16,13 @@ import java.nio.file.Path;
  * @param isoEntry which entry of the CD's boot menu: number, title or id; null for the one that is started unasked
  * @param modules what a Multiboot kernel finds in memory; not written if there are none, for older workers
  */
-public record Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry, @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Loaded> modules) {
+public record Boot(
+        String kernel,
+        String initrd,
+        String args,
+        BootSpec.Protocol protocol,
+        String isoEntry,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Loaded> modules) {
     /** A file by its absolute path, and the words that the kernel gets with it. */
     public record Loaded(String path, String args) {}
 
@@ -31,18 +37,18 @@ public record Boot(String kernel, String initrd, String args, BootSpec.Protocol 
     public Boot {
         args = args == null ? "" : args;
         protocol = protocol == null ? BootSpec.Protocol.AUTO : protocol;
-modules = modules == null ? List.of() : List.copyOf(modules);
+        modules = modules == null ? List.of() : List.copyOf(modules);
     }
 
-/** One without modules. */
-public Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry) {
-this(kernel, initrd, args, protocol, isoEntry, null);
-}
+    /** One without modules. */
+    public Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry) {
+        this(kernel, initrd, args, protocol, isoEntry, null);
+    }
 
-/** The same with other modules. */
-public Boot withModules(List<Loaded> others) {
-return new Boot(kernel, initrd, args, protocol, isoEntry, others);
-}
+    /** The same with other modules. */
+    public Boot withModules(List<Loaded> others) {
+        return new Boot(kernel, initrd, args, protocol, isoEntry, others);
+    }
 
     /** The same from other files. */
     public Boot withFiles(String kernelFile, String initrdFile) {
@@ -56,6 +62,13 @@ return new Boot(kernel, initrd, args, protocol, isoEntry, others);
 
     /** The same for the hypervisor. */
     public BootSpec toBootSpec() {
-        return new BootSpec(Path.of(kernel), initrd == null ? null : Path.of(initrd), args, protocol, modules.stream().map(module -> new BootModule(Path.of(module.path()), module.args())).toList());
+        return new BootSpec(
+                Path.of(kernel),
+                initrd == null ? null : Path.of(initrd),
+                args,
+                protocol,
+                modules.stream()
+                        .map(module -> new BootModule(Path.of(module.path()), module.args()))
+                        .toList());
     }
 }

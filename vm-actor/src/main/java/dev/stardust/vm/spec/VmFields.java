@@ -31,7 +31,7 @@ final class VmFields {
     private static final int MAX_NAME_LENGTH = 40;
     private static final int MAX_COUNT = 1_000;
     private static final int MAX_DISKS = 8;
-private static final int MAX_MODULES = 16;
+    private static final int MAX_MODULES = 16;
 
     /** What a writable disk has at most. */
     private static final int MOST_DISK_MIB = 4 << 20;
@@ -44,7 +44,7 @@ private static final int MAX_MODULES = 16;
 
     private static final Pattern ARGS = Pattern.compile("[\\x20-\\x7e]*");
     private static final Pattern MODULE_ARGS = Pattern.compile("[\\x20-\\x7e]{0,255}");
-private static final Pattern PATH = Pattern.compile("/[^\\x00]{0,4000}");
+    private static final Pattern PATH = Pattern.compile("/[^\\x00]{0,4000}");
     private static final Pattern ENTRY = Pattern.compile("[\\x20-\\x7e]{1,100}");
     private static final Pattern DISK_LIMIT = Pattern.compile("[1-9][0-9]{0,4}MiB/s");
     private static final Pattern LABEL_KEY = Pattern.compile("[^=\\s\\p{Cntrl}]{1,128}");
@@ -184,21 +184,29 @@ private static final Pattern PATH = Pattern.compile("/[^\\x00]{0,4000}");
         if (isoEntry != null && (!fromCd || bios)) {
             in.error("isoEntry", "only a VM with a cd, no kernel and no BIOS takes its kernel from the CD");
         }
-        return new Boot(kernel, initrd, args, BootSpec.Protocol.valueOf(protocol.toUpperCase(Locale.ROOT)), isoEntry, modules(in));
+        return new Boot(
+                kernel,
+                initrd,
+                args,
+                BootSpec.Protocol.valueOf(protocol.toUpperCase(Locale.ROOT)),
+                isoEntry,
+                modules(in));
     }
 
-private static List<Boot.Loaded> modules(FieldReader in) {
-List<Boot.Loaded> modules = new ArrayList<>();
-for (Node node : in.list("modules", MAX_MODULES)) {
-FieldReader module = new FieldReader(in.errors(), in.path("modules[" + modules.size() + "]"), node);
-modules.add(new Boot.Loaded(module.requiredText("path", PATH, "the absolute path of a file on the hosts"), module.text("args", "", MODULE_ARGS, "up to 255 printable ASCII characters")));
-module.finish();
-}
-if (!modules.isEmpty() && (!in.has("kernel") || in.has("initrd"))) {
-in.error("modules", "they are for a Multiboot kernel: name one, and no initrd");
-}
-return modules;
-}
+    private static List<Boot.Loaded> modules(FieldReader in) {
+        List<Boot.Loaded> modules = new ArrayList<>();
+        for (Node node : in.list("modules", MAX_MODULES)) {
+            FieldReader module = new FieldReader(in.errors(), in.path("modules[" + modules.size() + "]"), node);
+            modules.add(new Boot.Loaded(
+                    module.requiredText("path", PATH, "the absolute path of a file on the hosts"),
+                    module.text("args", "", MODULE_ARGS, "up to 255 printable ASCII characters")));
+            module.finish();
+        }
+        if (!modules.isEmpty() && (!in.has("kernel") || in.has("initrd"))) {
+            in.error("modules", "they are for a Multiboot kernel: name one, and no initrd");
+        }
+        return modules;
+    }
 
     /** The kernel's: {@code args} if that is a text, and {@code cmdline}, which leaves {@code args} to the command. */
     private static String commandLine(FieldReader in) {
