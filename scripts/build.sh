@@ -30,8 +30,7 @@ build() {
   echo "stardust: building (the first time fetches libraries from Maven Central)"
   local start=$SECONDS
   rm -f "$STAMP"
-  # Modules are compiled one after the other, which leaves a processor to Java's better compiler.
-  (cd "$root" && MAVEN_OPTS="-XX:TieredStopAtLevel=4 ${MAVEN_OPTS:-}" mvn -B -q -T 2 -DskipTests -pl ops -am package) || {
+  (cd "$root" && mvn -B -q -T 2 -DskipTests -pl ops -am package) || {
     echo "stardust: the build failed; run: mvn -B -DskipTests -pl ops -am package" >&2
     exit 1
   }

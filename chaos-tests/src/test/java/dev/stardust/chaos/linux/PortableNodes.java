@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Two nodes as processes, with images of Debian and busybox, whose VMs run in QEMU's emulation. One such pair serves all classes of
+ * Two nodes as processes, with an image of busybox, whose VMs run in QEMU's emulation. One such pair serves all classes of
  * tests; it ends with the last.
  */
 final class PortableNodes implements ExtensionContext.Store.CloseableResource {
@@ -60,7 +60,6 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         try {
             nodes.form(LIMIT_MS);
             cli.runLong("image", "build", "busybox").ok();
-            cli.runLong("image", "build", "debian").ok();
         } catch (Exception | AssertionError e) {
             nodes.close();
             throw e;

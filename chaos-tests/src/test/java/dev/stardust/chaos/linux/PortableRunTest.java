@@ -44,7 +44,9 @@ class PortableRunTest {
     }
 
     @Test
+    @Timeout(900)
     void aShellOfDebianAtATerminalIsTypedAtInterruptedAndGivesItsCode() throws Exception {
+        pair.cli().runLong("image", "build", "debian", "--size", "512MiB").ok();
         List<String> command =
                 Cli.command(List.of(), PortableNodes.runWords("--rm", "-it", "--name", "shell", "debian", "bash"));
         String line = Stream.concat(
