@@ -31,7 +31,7 @@ public interface LinuxCase {
 
     /** After which it failed, whatever it does. */
     default Duration limit() {
-        return Duration.ofSeconds(360);
+        return Duration.ofMinutes(6);
     }
 
     /** Before the digest of {@code /data} on a root, in a case's note. */
