@@ -72,7 +72,7 @@ final class Saves {
         return table + "\nGoals: a pause of " + PAUSE_GOAL_MS + " ms, on KVM 10; a save no longer than QEMU's."
                 + (libvirt
                         ? ""
-                        : " libvirt was not measured: it takes the packages libvirt-clients and libvirt-daemon-driver-qemu.");
+                        : " libvirt was not measured: it takes the packages libvirt-clients and libvirt-daemon.");
     }
 
     private Timings of(String who) {

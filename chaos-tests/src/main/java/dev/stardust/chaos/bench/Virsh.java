@@ -1,5 +1,8 @@
 package dev.stardust.chaos.bench;
 
+import java.util.ArrayList;
+import java.util.List;
+import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.ops.demo.LocalCluster;
@@ -18,10 +21,6 @@ final class Virsh implements AutoCloseable {
             """
             stdio_handler = "file"
             security_driver = "none"
-            user = "+%s"
-            group = "+%s"
-            cgroup_controllers = []
-            namespaces = []
             """;
     private static final String DOMAIN =
             """
@@ -48,9 +47,12 @@ final class Virsh implements AutoCloseable {
         output = folder.resolve("virsh.out");
         Files.writeString(
                 Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"),
-                SETTINGS.formatted(Files.getAttribute(folder, "unix:uid"), Files.getAttribute(folder, "unix:gid")));
-        process = new ProcessBuilder(
-                        "env", "LC_ALL=C", "virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v"))
+                SETTINGS);
+        // As root it would want a user of its own, and the host's folders.
+List<String> command = new ArrayList<>(ProcessUser.isRoot() ? List.of("unshare", "--user", "--map-user=65534", "--map-group=65534") : List.of());
+command.addAll(List.of("env", "LC_ALL=C", "XDG_CACHE_HOME=" + folder, "XDG_CONFIG_HOME=" + folder));
+command.addAll(List.of("virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v")));
+process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();
