@@ -38,6 +38,7 @@ final class Monitor implements AutoCloseable {
     private final Consumer<JsonNode> events;
     private final Map<Long, CompletableFuture<JsonNode>> waiting = new HashMap<>();
     private final CompletableFuture<Void> greeted = new CompletableFuture<>();
+    private final CompletableFuture<Void> over = new CompletableFuture<>();
     private long lastId;
     private boolean ended;
 
@@ -163,6 +164,12 @@ final class Monitor implements AutoCloseable {
         greeted.completeExceptionally(gone);
         left.values().forEach(answer -> answer.completeExceptionally(gone));
         close();
+        over.complete(null);
+    }
+
+    /** Returns when all that a QEMU said before its end has been heard, or after so long. */
+    void awaitEnd(long timeoutMs) {
+        over.copy().completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS).join();
     }
 
     @Override

@@ -156,7 +156,12 @@ final class QemuParts {
                 forMonitor.giveUp();
             });
             connect(forSerial, forMonitor);
-            begun.onExit(status -> ended.accept(status, begun.lastWords()));
+            begun.onExit(status -> {
+if (status == 0) {
+monitor.awaitEnd(QUIT_MS); // Why it ended is its last event, which another thread reads.
+}
+ended.accept(status, begun.lastWords());
+});
         }
         state = new StateStream(monitor, spec.folder());
         state.prepare();
