@@ -6,6 +6,7 @@
 #include "modules.h"
 #include "mounts.h"
 #include "power.h"
+#include "resolver.h"
 #include "root.h"
 
 #include <errno.h>
@@ -137,6 +138,10 @@ static void begin_console(void) {
 /* What the first process of a system does before others run. */
 static void begin_system(void) {
     const struct rlimit descriptors = {.rlim_cur = SOFT_DESCRIPTORS, .rlim_max = HARD_DESCRIPTORS};
+    const char *host = cmdline_word("stardust.host");
+    if (host != NULL) {
+        resolver_write_name(host);
+    }
     mounts_of_system();
     setrlimit(RLIMIT_NOFILE, &descriptors);
     reboot(RB_DISABLE_CAD); /* Then ctrl-alt-del is a signal. */

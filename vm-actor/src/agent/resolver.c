@@ -167,6 +167,12 @@ void resolver_write(const struct address *address) {
     resolver_write_again();
 }
 
+void resolver_write_name(const char *name) {
+    char line[HOST_NAME_MAX + 2];
+    snprintf(line, sizeof line, "%s\n", name);
+    put("/etc/hostname", O_TRUNC, line);
+}
+
 void resolver_write_again(void) {
     if (getpid() == 1 || *given_hosts != 0) {
         write_hosts();

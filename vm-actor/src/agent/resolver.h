@@ -6,6 +6,8 @@
 
 /* Writes what goes with that address, where the root can be written. */
 void resolver_write(const struct address *address);
+/* Writes /etc/hostname, likewise. */
+void resolver_write_name(const char *name);
 /* From now on that name is in /etc/hosts. `host-gateway` for an address is that of the way out. False with errno. */
 bool resolver_add_host(const char *name, const char *address);
 /* From now on that name server is asked, and those given so alone. False with errno. */

@@ -1,16 +1,16 @@
 package dev.stardust.chaos.bench;
 
-import java.util.ArrayList;
-import java.util.List;
-import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Pattern;
 
 /** libvirt with the test guest: its driver runs within virsh, on a folder of its own, and leaves the host's libvirt alone. */
@@ -45,14 +45,15 @@ final class Virsh implements AutoCloseable {
     Virsh(Path folder) throws IOException {
         this.folder = folder;
         output = folder.resolve("virsh.out");
-        Files.writeString(
-                Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"),
-                SETTINGS);
+        Files.writeString(Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"), SETTINGS);
         // As root it would want a user of its own, and the host's folders.
-List<String> command = new ArrayList<>(ProcessUser.isRoot() ? List.of("unshare", "--user", "--map-user=65534", "--map-group=65534") : List.of());
-command.addAll(List.of("env", "LC_ALL=C", "XDG_CACHE_HOME=" + folder, "XDG_CONFIG_HOME=" + folder));
-command.addAll(List.of("virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v")));
-process = new ProcessBuilder(command)
+        List<String> command = new ArrayList<>(
+                ProcessUser.isRoot()
+                        ? List.of("unshare", "--user", "--map-user=65534", "--map-group=65534")
+                        : List.of());
+        command.addAll(List.of("env", "LC_ALL=C", "XDG_CACHE_HOME=" + folder, "XDG_CONFIG_HOME=" + folder));
+        command.addAll(List.of("virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v")));
+        process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();

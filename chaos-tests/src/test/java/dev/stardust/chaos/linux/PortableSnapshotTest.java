@@ -161,9 +161,19 @@ class PortableSnapshotTest {
         pair.run("-d", "--memory", "128MiB", "--name", "store", "-v", "facts:/data", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.awaitReady("store");
-        pair.shell("store", "echo right >/data/fact; sync");
+        assertEquals("store\n", pair.shell("store", "echo right >/data/fact; sync; cat /etc/hostname"));
         pair.cli().run("snapshot", "create", "store").ok();
         pair.shell("store", "echo wrong >/data/fact; sync");
+        pair.cli()
+                .run(
+                        "run",
+                        "--name",
+                        "later",
+                        "--from",
+                        "store-1",
+                        "-p",
+                        pair.first().portBase() + ":80")
+                .refused(4, "cannot be had");
         pair.cli().run("clone", "store", "--name", "later").ok();
 
         pair.cli().run("snapshot", "restore", "store", "store-1").ok();

@@ -65,8 +65,8 @@ public final class DiskFile implements DiskData {
                 current = inner;
             }
             if (Files.isRegularFile(current) && Files.size(current) == 0) {
-                throw new IOException(
-                        name + " has 0 bytes: see whether the command or download that was to fill it failed");
+                throw new IOException((name.equals("-") ? "the standard input" : name)
+                        + " has 0 bytes: see whether the command or download that was to fill it failed");
             }
             Maker maker = maker(current);
             if (maker == null) {

@@ -53,7 +53,7 @@ final class ClusterCommand {
         @Override
         void show(PrintWriter out, Cluster s) {
             out.println("cluster   " + s.uuid());
-            out.println("leader    " + s.leader() + "  (term " + s.term() + ")");
+            out.println("leader    " + s.leader() + (s.term() == 0 ? "" : "  (term " + s.term() + ")"));
             out.println("hosts     " + s.alive() + " alive of " + s.hosts());
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");
             out.println("VMs       " + s.vms());

@@ -299,12 +299,17 @@ final class GuestRoutes {
                 return CompletableFuture.completedFuture(known);
             }
         }
-        return member.catalog().current().thenApply(picture -> {
-            String host = picture.requireAlive(vm);
-            synchronized (hosts) {
-                hosts.put(vm + "/" + id, host);
-            }
-            return host;
-        });
+        // Guests are reached without a majority too; only a refusal needs the newest picture.
+        return member.catalog()
+                .shown()
+                .thenApply(picture -> picture.requireAlive(vm))
+                .exceptionallyCompose(
+                        refused -> member.catalog().current().thenApply(picture -> picture.requireAlive(vm)))
+                .thenApply(host -> {
+                    synchronized (hosts) {
+                        hosts.put(vm + "/" + id, host);
+                    }
+                    return host;
+                });
     }
 }

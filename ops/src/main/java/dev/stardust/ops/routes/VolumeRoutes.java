@@ -3,28 +3,23 @@ package dev.stardust.ops.routes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Volume;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.catalog.HostState;
+import dev.stardust.scheduler.actor.VolumeRemoval;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.vm.spec.VolumeMount;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Named volumes: each is on one host, which the registry names. */
 final class VolumeRoutes {
-    private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(50);
     private static final long BYTES_PER_MIB = 1 << 20;
 
     private final Supplier<Member> node;
@@ -103,7 +98,6 @@ final class VolumeRoutes {
         }
     }
 
-    /** The host deletes it first: of one that is half removed nothing is left, and it is named until all of it is gone. */
     private CompletionStage<Named> remove(String name) {
         Member member = node.get();
         if (isSnapshot(name)) {
@@ -112,48 +106,6 @@ final class VolumeRoutes {
                 return new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.delete(name)), new Named(name));
             });
         }
-        return member.catalog().current().thenCompose(picture -> {
-            VolumeEntry volume = requireUnused(picture, name);
-            // A deployment that uses it writes it again, and so keeps its entry.
-            Compare unchanged = picture.unchanged(Kind.VOLUMES, name);
-            return member.hostDesk()
-                    .<VmReply>ask(
-                            volume.host(),
-                            DELETE_TIMEOUT,
-                            "deleting volume " + name,
-                            told -> new HostActor.DeleteVolume(name, told))
-                    .thenCompose(reply -> {
-                        reply.orThrow();
-                        return forget(member, name, unchanged);
-                    });
-        });
-    }
-
-    private static CompletionStage<Named> forget(Member member, String name, Compare unchanged) {
-        return member.catalog().change("removing volume " + name, picture -> {
-            if (!unchanged.equals(picture.unchanged(Kind.VOLUMES, name))) {
-                throw new ClusterException(
-                        ErrorCode.CONFLICT, "volume " + name + " was emptied, and has a VM again meanwhile");
-            }
-            return new Change<>(List.of(unchanged), List.of(Kind.VOLUMES.delete(name)), new Named(name));
-        });
-    }
-
-    private static VolumeEntry requireUnused(Picture picture, String name) {
-        VolumeEntry volume = find(picture, name);
-        List<String> users = picture.usersOf(name);
-        if (!users.isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "volume " + name + " is of these VMs: " + String.join(", ", users) + "; remove them first");
-        }
-        if (picture.stateOf(volume.host()) != HostState.ALIVE) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "volume " + name + " is on host " + picture.hostName(volume.host())
-                            + ", which " + picture.stateOf(volume.host()).words()
-                            + ": it can be removed once that is back");
-        }
-        return volume;
+        return VolumeRemoval.remove(member.catalog(), member.hostDesk(), name).thenApply(Named::new);
     }
 }

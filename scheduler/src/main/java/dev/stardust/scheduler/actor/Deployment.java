@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -171,11 +172,26 @@ final class Deployment {
     /** A host that did not answer finds out by itself, when it reads the registry, that it has no such VM. */
     private CompletionStage<Void> undo() {
         List<CompletableFuture<?>> undone = new ArrayList<>();
-        undone.add(catalog.change("taking new VMs back", picture -> plan.undo()).toCompletableFuture());
+        undone.add(catalog.change("taking new VMs back", picture -> plan.undo())
+                .thenCompose(done -> dropCopiedVolumes())
+                .toCompletableFuture());
         for (Step step : plan.rewritten()) {
             undone.add(catalog.change("taking a change back", step::takeBack).toCompletableFuture());
         }
         return CompletableFuture.allOf(undone.toArray(CompletableFuture[]::new));
+    }
+
+    /** Those that new VMs brought from a snapshot: they would be in the way of the next try. */
+    private CompletionStage<?> dropCopiedVolumes() {
+        CompletionStage<?> all = CompletableFuture.completedStage(null);
+        for (Step step : plan.steps()) {
+            for (VolumeMount volume : step.entry().spec().extras().volumes()) {
+                if (step.before() == null && volume.content() != null && !volume.readOnly()) {
+                    all = all.thenCompose(before -> VolumeRemoval.remove(catalog, hosts, volume.name()));
+                }
+            }
+        }
+        return all;
     }
 
     private synchronized void undone(Throwable failure) {

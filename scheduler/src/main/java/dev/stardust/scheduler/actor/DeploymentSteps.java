@@ -113,7 +113,7 @@ final class DeploymentSteps {
 
     private String keptWords() {
         return steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)
-                ? "\nnothing of the deployment was kept"
+                ? "\nno VM was kept"
                 : "\nno new VM was kept, and those that were there are as they were";
     }
 

@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.network.PortForward;
@@ -19,7 +21,7 @@ import java.util.List;
 final class FreePorts {
     private FreePorts() {}
 
-    /** @throws IOException that says who has one of them, if that is a VM of these */
+    /** @throws ClusterException CONFLICT that says who has one of them, if that is a VM of these */
     static void require(ResolvedSpec vm, VmRecords others) throws IOException {
         for (PortForward port : portsOf(vm)) {
             String address = Nic.hostAddress(port);
@@ -34,7 +36,8 @@ final class FreePorts {
                         .map(other -> "leads to VM " + other.name() + " already")
                         .findFirst()
                         .orElse("cannot be had at " + address + " (" + e.getMessage() + ")");
-                throw new IOException("port " + port.hostPort() + " of this host " + why + ": give another");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "port " + port.hostPort() + " of this host " + why + ": give another");
             }
         }
     }

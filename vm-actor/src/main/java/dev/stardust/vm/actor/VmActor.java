@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -392,7 +393,10 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             case ENDED, FAILED -> {
                 letGoOfMachine();
                 Consumer<VmReply> asked = takeWaiting();
-                VmReply failed = VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
+                // Of a VM that was here before, a conflict would tell a deployment that nothing was changed.
+                boolean conflict = life == 0 && event instanceof VmEvent.StartFailed e && e.conflict();
+                VmReply failed = VmReply.failed(
+                        record.name(), conflict ? ErrorCode.CONFLICT : ErrorCode.INTERNAL, record.reason());
                 saveThen(() -> asked.accept(failed));
             }
             case OUTGOING, INCOMING -> reply.accept(VmReply.done(record.name()));
@@ -444,7 +448,12 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                                 ? made
                                 : Causes.of(failure) instanceof StateRefusedException
                                         ? new Unrestored(Causes.text(failure), now)
-                                        : new Happened(new VmEvent.StartFailed(Causes.text(failure)), now));
+                                        : new Happened(failed(failure), now));
+    }
+
+    private static VmEvent failed(Throwable failure) {
+        boolean conflict = Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT;
+        return new VmEvent.StartFailed(Causes.text(failure), conflict);
     }
 
     /** What cannot go on where it was saved starts anew, if it can. */

@@ -6,7 +6,12 @@ public sealed interface VmEvent {
     record Started() implements VmEvent {}
 
     /** It could not be started. */
-    record StartFailed(String reason) implements VmEvent {}
+    record StartFailed(String reason, boolean conflict) implements VmEvent {
+        /** One that nothing was in the way of. */
+        public StartFailed(String reason) {
+            this(reason, false);
+        }
+    }
 
     /** A user asked to end it. */
     record StopRequested() implements VmEvent {}

@@ -16,7 +16,7 @@ public final class SpecChange {
 
     static {
         WORDS.put("memoryMib", "memory");
-        WORDS.put("boot", "kernel or args");
+        WORDS.put("boot", "kernel, args or fastBoot");
         WORDS.put("linux", "kernel");
         WORDS.put("workload", "command or environment");
         WORDS.put("strict", "isolation");

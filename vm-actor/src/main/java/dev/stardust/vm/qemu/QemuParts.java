@@ -157,11 +157,11 @@ final class QemuParts {
             });
             connect(forSerial, forMonitor);
             begun.onExit(status -> {
-if (status == 0) {
-monitor.awaitEnd(QUIT_MS); // Why it ended is its last event, which another thread reads.
-}
-ended.accept(status, begun.lastWords());
-});
+                if (status == 0) {
+                    monitor.awaitEnd(QUIT_MS); // Why it ended is its last event, which another thread reads.
+                }
+                ended.accept(status, begun.lastWords());
+            });
         }
         state = new StateStream(monitor, spec.folder());
         state.prepare();

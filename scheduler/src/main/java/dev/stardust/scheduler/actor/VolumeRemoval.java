@@ -1,0 +1,71 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+
+/** Removes volumes that no VM has. */
+public final class VolumeRemoval {
+    private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(50);
+
+    private VolumeRemoval() {}
+
+    /** The host deletes it first: of one that is half removed nothing is left, and it is named until all of it is gone. */
+    public static CompletionStage<String> remove(Catalog catalog, HostDesk hosts, String name) {
+        return catalog.current().thenCompose(picture -> {
+            VolumeEntry volume = requireUnused(picture, name);
+            // A deployment that uses it writes it again, and so keeps its entry.
+            Compare unchanged = picture.unchanged(Kind.VOLUMES, name);
+            return hosts.<VmReply>ask(
+                            volume.host(),
+                            DELETE_TIMEOUT,
+                            "deleting volume " + name,
+                            told -> new HostActor.DeleteVolume(name, told))
+                    .thenCompose(reply -> {
+                        reply.orThrow();
+                        return forget(catalog, name, unchanged);
+                    });
+        });
+    }
+
+    private static CompletionStage<String> forget(Catalog catalog, String name, Compare unchanged) {
+        return catalog.change("removing volume " + name, picture -> {
+            if (!unchanged.equals(picture.unchanged(Kind.VOLUMES, name))) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "volume " + name + " was emptied, and has a VM again meanwhile");
+            }
+            return new Change<>(List.of(unchanged), List.of(Kind.VOLUMES.delete(name)), name);
+        });
+    }
+
+    private static VolumeEntry requireUnused(Picture picture, String name) {
+        VolumeEntry volume =
+                picture.find(Kind.VOLUMES, name).orElseThrow(() -> picture.missing(Kind.VOLUMES, "volume", name));
+        List<String> users = picture.usersOf(name);
+        if (!users.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "volume " + name + " is of these VMs: " + String.join(", ", users) + "; remove them first");
+        }
+        if (picture.stateOf(volume.host()) != HostState.ALIVE) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "volume " + name + " is on host " + picture.hostName(volume.host())
+                            + ", which " + picture.stateOf(volume.host()).words()
+                            + ": it can be removed once that is back");
+        }
+        return volume;
+    }
+}
