@@ -92,6 +92,7 @@ java_version() {
 access_flags=()
 if [ "$(java_version)0" -ge 240 ]; then
   access_flags=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
+  export MAVEN_OPTS="${access_flags[*]} ${MAVEN_OPTS:-}"
 fi
 
 # For Agrona, which reads and writes native memory.
