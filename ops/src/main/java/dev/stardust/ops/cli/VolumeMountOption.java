@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  */
 final class VolumeMountOption {
     private static final String SIZE = "size=";
-    private static final Pattern FOLDER = Pattern.compile("(?:/|~|\\.\\.?(?:/|$)).*", Pattern.DOTALL);
+    private static final Pattern FOLDER = Pattern.compile("(?:/|~|\\.\\.?(?:/|\\z)).*", Pattern.DOTALL);
     private static final String HOME = "~";
 
     /** What other tools take behind a folder, and what is so here anyway, or no matter. */

@@ -95,4 +95,9 @@ class VolumeMountOptionTest {
         List<String> parts = List.of(text.split(":", -1));
         assertEquals(words, Set.copyOf(parts.subList(2, parts.size())), text);
     }
+
+    @Test
+    void aDotBeforeALineBreakIsNoFolder() {
+        assertTrue(VolumeMountOption.parse(".\n:/data").containsKey("name"));
+    }
 }
