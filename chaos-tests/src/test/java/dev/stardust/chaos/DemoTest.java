@@ -72,7 +72,8 @@ class DemoTest {
 
     @BeforeAll
     static void runTheDemo() throws IOException, InterruptedException {
-        portBase = LocalCluster.freePortBase(3);
+        // They are bound minutes later, when another test may have the lower half of the same hundred.
+        portBase = LocalCluster.freePortBase(8) + 50;
         Path kept = Files.createDirectories(folder.resolve("kept"));
         cluster = new LocalCluster(kept);
         for (int n = 1; n <= 3; n++) {
