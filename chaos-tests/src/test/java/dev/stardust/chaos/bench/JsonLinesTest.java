@@ -16,7 +16,7 @@ import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
 class JsonLinesTest {
-    @Property
+    @Property(seed = "1")
     void messagesComeOutWholeHoweverTheStreamIsCut(
             @ForAll @Size(max = 20) List<String> texts, @ForAll @IntRange(min = 1, max = 40) int piece) {
         StringBuilder stream = new StringBuilder();
@@ -43,7 +43,7 @@ class JsonLinesTest {
         return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8);
     }
 
-    @Property
+    @Property(seed = "1")
     void anyBytesAreReadOrRefused(@ForAll byte[] bytes) {
         JsonLines lines = new JsonLines();
         try {

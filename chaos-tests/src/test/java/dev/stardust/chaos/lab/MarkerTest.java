@@ -39,7 +39,7 @@ class MarkerTest {
         }
     }
 
-    @Property
+    @Property(seed = "1")
     void whatIsPrintedIsRead(
             @ForAll @CharRange(from = 'a', to = 'z') @StringLength(min = 1, max = 9) String name,
             @ForAll Kind kind,
@@ -48,7 +48,7 @@ class MarkerTest {
         assertEquals(Optional.of(marker), Marker.parse(marker.line()));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyLineIsTaken(@ForAll String line) {
         Marker.parse(line).ifPresent(m -> assertEquals(Optional.of(m), Marker.parse(m.line())));
     }

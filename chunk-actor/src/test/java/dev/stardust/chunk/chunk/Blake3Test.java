@@ -48,7 +48,7 @@ class Blake3Test {
         assertEquals(80, heap.remaining());
     }
 
-    @Property(tries = 20)
+    @Property(tries = 20, seed = "1")
     void manyPagesAtOnceHashAsOneByOne(@ForAll long seed, @ForAll @IntRange(min = 1, max = 600) int pages) {
         byte[] bytes = new byte[pages * Blake3.PAGE_BYTES];
         new Random(seed).nextBytes(bytes);

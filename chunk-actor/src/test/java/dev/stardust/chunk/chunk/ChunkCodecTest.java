@@ -34,7 +34,7 @@ class ChunkCodecTest {
         return bytes;
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void whatIsEncodedIsDecoded(
             @ForAll long seed,
             @ForAll @IntRange(min = 1, max = 65536) int length,
@@ -81,7 +81,7 @@ class ChunkCodecTest {
     }
 
     /** A zstd frame has bits that mean nothing, such as the unused one of its descriptor: these may flip. */
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void aFlippedBitNeverChangesTheData(@ForAll long seed, @ForAll boolean compressible) {
         byte[] raw = data(seed, 5000, compressible ? 1000 : 5000);
         StoredChunk damaged = detached(raw);

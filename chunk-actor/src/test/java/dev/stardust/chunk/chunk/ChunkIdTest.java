@@ -45,7 +45,7 @@ class ChunkIdTest {
         assertEquals(1023, new ChunkId(-1, 0, 0, 0).shard(1024));
     }
 
-    @Property
+    @Property(seed = "1")
     void orderIsThatOfTheBytes(@ForAll @Size(32) byte[] a, @ForAll @Size(32) byte[] b) {
         int expected = Integer.signum(Arrays.compareUnsigned(a, b));
         assertEquals(expected, Integer.signum(ChunkId.of(a).compareTo(ChunkId.of(b))));

@@ -46,7 +46,7 @@ class FastCdcTest {
                     + " 11075, 37419]";
     private static final String GOLDEN_SMALL = "[281, 313, 598, 167, 321, 258, 293, 268, 263, 279, 394, 269, 328, 64]";
 
-    @Property(tries = 50)
+    @Property(tries = 50, seed = "1")
     void cutsDoNotDependOnHowTheDataIsBuffered(
             @ForAll long seed, @ForAll @IntRange(max = 300_000) int length, @ForAll @IntRange(max = 50_000) int extra) {
         byte[] data = random(seed, length);
@@ -96,7 +96,7 @@ class FastCdcTest {
         return z ^ (z >>> 31);
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void cutsAreThoseOfThePaper(
             @ForAll long seed,
             @ForAll @IntRange(max = 200_000) int length,

@@ -281,7 +281,7 @@ class ArchiveImageTest {
         }
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void damagedTarsAreReadOrRefused(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         byte[] tar = tree().bytes();

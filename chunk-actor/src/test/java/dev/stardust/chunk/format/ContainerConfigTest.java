@@ -91,7 +91,7 @@ class ContainerConfigTest {
         assertThrows(BadArchiveException.class, () -> read("{\"Cmd\": " + many + "}"));
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void anyJsonIsRefusedOrTaken(@ForAll("nodes") JsonNode entrypoint, @ForAll("nodes") JsonNode other) {
         JsonNode config = JsonNodeFactory.instance
                 .objectNode()

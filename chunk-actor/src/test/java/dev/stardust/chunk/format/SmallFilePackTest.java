@@ -48,7 +48,7 @@ class SmallFilePackTest {
         assertEquals(Blake3.hash(new byte[] {'b', 'c'}), parse(bytes).hash(1));
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void filesComeBackByTheirNumber(@ForAll long seed) throws CorruptChunkException {
         Random random = new Random(seed);
         SmallFilePack.Builder builder = new SmallFilePack.Builder();
@@ -71,7 +71,7 @@ class SmallFilePackTest {
         }
     }
 
-    @Property(tries = 1_000)
+    @Property(tries = 1_000, seed = "1")
     void damagedPacksAreReadOrRefused(@ForAll long seed) {
         Random random = new Random(seed);
         List<byte[]> files = new ArrayList<>();

@@ -264,7 +264,7 @@ class TreeImageTest {
         assertTrue(TreeImage.open(disk.manifest(), store).isEmpty());
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void damagedListingsAreReadOrRefused(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         byte[] line = "{\"path\":\"a\",\"kind\":\"f\",\"mode\":420,\"sizeBytes\":9,\"at\":77,\"number\":3}"

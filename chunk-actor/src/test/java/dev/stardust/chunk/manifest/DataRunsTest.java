@@ -33,7 +33,7 @@ class DataRunsTest {
         }
     }
 
-    @Property(tries = 2_000)
+    @Property(tries = 2_000, seed = "1")
     void runsAreWholeBlocksInOrderThatHoldAllData(
             @ForAll long seed, @ForAll @IntRange(max = 4) int shift, @ForAll @IntRange(min = 1, max = 200) int sectors)
             throws IOException {

@@ -70,7 +70,7 @@ class ImageImporterTest {
         }
     }
 
-    @Property(tries = 15)
+    @Property(tries = 15, seed = "1")
     void rawAndSparseFilesGiveTheSameManifestAndContent(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 12_000) int sectors) throws Exception {
         Path folder = Files.createTempDirectory("import");
@@ -101,7 +101,7 @@ class ImageImporterTest {
         return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
     }
 
-    @Property(tries = 15)
+    @Property(tries = 15, seed = "1")
     void theManifestDependsNeitherOnThreadsNorOnThePortionsTheDataComesIn(@ForAll long seed) throws IOException {
         byte[] image = image(seed, 5000);
         MemoryChunks chunks = new MemoryChunks();

@@ -43,7 +43,7 @@ class ManifestStoreTest {
         return b.build();
     }
 
-    @Property(tries = 40)
+    @Property(tries = 40, seed = "1")
     void whatIsWrittenIsRead(@ForAll long seed, @ForAll @IntRange(max = 10_000) int extents) throws IOException {
         Manifest m = random(seed, extents);
         ChunkId root = ManifestStore.write(m, chunks);
@@ -154,7 +154,7 @@ class ManifestStoreTest {
         refused(id);
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void aFlippedBitIsDetected(@ForAll @IntRange(min = 0) int at) throws IOException {
         ChunkId root = ManifestStore.write(random(3, 20), chunks);
         byte[] bytes = chunks.fetch(root).clone();
@@ -163,12 +163,12 @@ class ManifestStoreTest {
         assertThrows(CorruptChunkException.class, () -> ManifestStore.read(root, id -> bytes));
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void noBytesMakeTheReaderFailOtherwiseThanByAnIoException(@ForAll @Size(max = 300) byte[] bytes) {
         assertThrows(IOException.class, () -> ManifestStore.read(ChunkId.ZERO, id -> bytes));
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void fieldsWithRightChecksumsButRandomValuesNeverBreakTheReader(
             @ForAll @IntRange(max = 4) int level,
             @ForAll long covered,

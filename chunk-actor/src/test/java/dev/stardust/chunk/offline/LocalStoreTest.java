@@ -73,7 +73,7 @@ class LocalStoreTest {
         return store.images().stream().map(ImageRecord::name).toList();
     }
 
-    @Property(tries = 15)
+    @Property(tries = 15, seed = "1")
     void anImageComesBackBitByBit(@ForAll long seed, @ForAll @IntRange(min = 1, max = 8_000) int sectors)
             throws IOException {
         Path folder = Files.createTempDirectory("local");

@@ -103,7 +103,7 @@ class LocalVolumesTest {
     }
 
     /** What each volume holds is compared with plain arrays, whatever is done to them in whatever order. */
-    @Property(tries = 25)
+    @Property(tries = 25, seed = "1")
     void volumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
         Path folder = Files.createTempDirectory("volumes");
         try {

@@ -43,7 +43,7 @@ class ChunkFrameTest {
         assertEquals(new StoredChunk(ID, 65536, true, bytes), read);
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void noiseIsReadOrRefusedWithAReason(@ForAll @Size(max = 120) byte[] noise) {
         UnsafeBuffer buffer = new UnsafeBuffer(noise);
         try {
@@ -56,7 +56,7 @@ class ChunkFrameTest {
         }
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void damagedNumbersAreRefused(@ForAll @IntRange(min = 40, max = 47) int at, @ForAll byte value) {
         byte[] bytes = written(1, new StoredChunk(ID, 3, false, ByteBuffer.wrap(new byte[] {1, 2, 3})));
         boolean same = bytes[at] == value;

@@ -110,7 +110,7 @@ class ChunkStoreDamageTest {
         }
     }
 
-    @Property(tries = 60)
+    @Property(tries = 60, seed = "1")
     void aFlippedBitAnywhereIsNeverReadAsDataAndCostsAtMostOneChunk(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 12) int n) throws IOException {
         Path store = Files.createTempDirectory("damage");

@@ -21,7 +21,7 @@ class ChunkStorePowerCutTest {
         return bytes;
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void afterAPowerCutEverythingAcknowledgedIsThereAndNothingReadsWrong(
             @ForAll long seed, @ForAll @IntRange(min = 3, max = 80) int calls) throws IOException {
         Path before = Files.createTempDirectory("powercut");

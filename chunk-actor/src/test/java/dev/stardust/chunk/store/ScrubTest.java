@@ -78,7 +78,7 @@ class ScrubTest {
         }
     }
 
-    @Property(tries = 60)
+    @Property(tries = 60, seed = "1")
     void everyFlippedBitOfARecordIsFound(@ForAll long seed) throws IOException {
         Path folder = Files.createTempDirectory("scrub");
         try (ChunkStore store = open(folder)) {

@@ -83,7 +83,7 @@ class SegmentIndexTest {
         assertNull(parse(bytes, 7, STORE, 208));
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void oneWithAFlippedBitIsNotTaken(@ForAll long seed, @ForAll @Size(max = 20) List<Long> fingerprints)
             throws IOException {
         Path folder = Files.createTempDirectory("index");

@@ -18,7 +18,7 @@ class DeltaVolumePowerCutTest {
     private static final int SECTOR = 512;
     private static final int SECTORS = 8 * 24;
 
-    @Property(tries = 150)
+    @Property(tries = 150, seed = "1")
     void afterAPowerCutEverySectorHoldsWhatWasFlushedOrWrittenSince(
             @ForAll long seed, @ForAll @IntRange(max = 120) int calls) throws IOException {
         Path folder = Files.createTempDirectory("powercut");

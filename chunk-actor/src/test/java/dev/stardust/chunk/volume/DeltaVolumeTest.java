@@ -41,7 +41,7 @@ class DeltaVolumeTest {
         return DeltaVolume.open(file, Disks.ofBytes(base), Disks.BASE_ID);
     }
 
-    @Property(tries = 30)
+    @Property(tries = 30, seed = "1")
     void itBehavesAsAnArrayOfBytesWhateverIsDone(@ForAll long seed, @ForAll @IntRange(min = 1, max = 700) int sectors)
             throws IOException {
         Path folder = Files.createTempDirectory("delta");

@@ -140,7 +140,7 @@ class MachineDiskTest {
         }
     }
 
-    @Property(tries = 40)
+    @Property(tries = 40, seed = "1")
     void whateverBecomesOfItsLayersADiskHoldsWhatWasWritten(@ForAll long seed) throws IOException {
         try (Work work = new Work(seed)) {
             for (int step = 0; step < 40; step++) {
@@ -157,7 +157,7 @@ class MachineDiskTest {
         }
     }
 
-    @Property(tries = 1)
+    @Property(tries = 1, seed = "1")
     void whatBecameChunksTakesNoFileAnyMore() throws IOException {
         try (Work work = new Work(1)) {
             work.write();
@@ -186,7 +186,7 @@ class MachineDiskTest {
         }
     }
 
-    @Property(tries = 1)
+    @Property(tries = 1, seed = "1")
     void whatIsWrittenIsNotedAcrossAFreeze() throws IOException {
         try (Work work = new Work(2)) {
             work.disk.startTracking();
@@ -200,7 +200,7 @@ class MachineDiskTest {
         }
     }
 
-    @Property(tries = 1)
+    @Property(tries = 1, seed = "1")
     void whoReadsWhileLayersComeAndGoNoticesNothing() throws Exception {
         try (Work work = new Work(5)) {
             work.write();
@@ -232,7 +232,7 @@ class MachineDiskTest {
     }
 
     /** A map that a disk of before has left is nothing to a new one. */
-    @Property(tries = 1)
+    @Property(tries = 1, seed = "1")
     void aLayerOfTodayLiesOnNoMapOfYesterday() throws IOException {
         try (Work work = new Work(4)) {
             work.write();
@@ -250,7 +250,7 @@ class MachineDiskTest {
         }
     }
 
-    @Property(tries = 1)
+    @Property(tries = 1, seed = "1")
     void aDiskHasOneWriterAndAllItsLayers() throws IOException {
         try (Work work = new Work(3)) {
             work.write();

@@ -65,7 +65,7 @@ class StableCborSerializerTest {
         system.getWhenTerminated().toCompletableFuture().join();
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void messagesWithActorReferencesSurvive(
             @ForAll String text, @ForAll long number, @ForAll List<String> many, @ForAll boolean some)
             throws Exception {
@@ -101,7 +101,7 @@ class StableCborSerializerTest {
         assertTrue(mine.getMessage().contains("Stranger"), mine.getMessage());
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void arbitraryBytesAreRefusedOrAMessage(@ForAll byte[] bytes) {
         Object read;
         try {

@@ -15,7 +15,7 @@ import net.jqwik.api.domains.Domain;
 @Domain(TxnArbitraries.class)
 @Domain(net.jqwik.api.domains.DomainContext.Global.class)
 class RegistryStateModelTest {
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void everyHistoryGivesWhatTheNaiveModelGives(@ForAll List<Txn> history) {
         RegistryState state = RegistryState.EMPTY;
         NaiveRegistry naive = new NaiveRegistry();
@@ -31,7 +31,7 @@ class RegistryStateModelTest {
         }
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void whoFollowsTheEventsHoldsTheSameEntries(@ForAll List<Txn> history) {
         RegistryState state = RegistryState.EMPTY;
         TreeMap<String, Entry> follower = new TreeMap<>();
@@ -51,7 +51,7 @@ class RegistryStateModelTest {
         }
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void aStateReadBackFromItsSnapshotGoesOnTheSame(@ForAll List<Txn> history, @ForAll List<Txn> later)
             throws IOException {
         RegistryState state = RegistryState.EMPTY;
@@ -80,7 +80,7 @@ class RegistryStateModelTest {
         assertEquals(state.leaseViews(), copy.leaseViews());
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void transactionsSurviveTheirEncoding(@ForAll Txn txn) throws IOException {
         assertEquals(txn, TxnCodec.decode(TxnCodec.encode(txn)));
     }

@@ -72,7 +72,7 @@ class TxnCodecTest {
         assertTrue(e.getMessage().contains("version 2"), e.getMessage());
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void arbitraryBytesAreRefusedOrReadBackTheSame(@ForAll @Size(max = 200) byte[] bytes, @ForAll boolean versioned) {
         if (versioned && bytes.length > 0) {
             bytes[0] = 1;
@@ -80,7 +80,7 @@ class TxnCodecTest {
         decodeOrRefuse(bytes);
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void aDamagedTransactionIsRefusedOrReadBackTheSame(@ForAll int at, @ForAll byte with) {
         byte[] bytes = TxnCodec.encode(EVERYTHING);
         bytes[Math.floorMod(at, bytes.length)] = with;

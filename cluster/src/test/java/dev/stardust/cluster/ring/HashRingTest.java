@@ -24,7 +24,7 @@ class HashRingTest {
         return new RingSnapshot(1, replication, weights);
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void everyShardHasDistinctOwnersAsManyAsThereCanBe(
             @ForAll int seed,
             @ForAll @IntRange(min = 1, max = 12) int members,
@@ -40,7 +40,7 @@ class HashRingTest {
         }
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void aMemberThatJoinsOnlyTakesAndOneThatLeavesOnlyGives(
             @ForAll int seed,
             @ForAll @IntRange(min = 2, max = 12) int members,
@@ -62,7 +62,7 @@ class HashRingTest {
         assertShare(taken, Math.min(1.0, (double) r / (members + 1)));
     }
 
-    @Property(tries = 50)
+    @Property(tries = 50, seed = "1")
     void equalMembersGetEqualShares(
             @ForAll int seed,
             @ForAll @IntRange(min = 1, max = 10) int members,
@@ -73,7 +73,7 @@ class HashRingTest {
         }
     }
 
-    @Property(tries = 50)
+    @Property(tries = 50, seed = "1")
     void aWeightIsAShare(@ForAll int seed, @ForAll @IntRange(min = 1, max = 9) int weight) {
         RingSnapshot ring =
                 new RingSnapshot(1, 1, new TreeMap<>(Map.of("a" + seed, weight, "b" + seed, 1, "c" + seed, 1)));

@@ -40,7 +40,7 @@ class FrameFlyweightTest {
         assertEquals(3, frame.payloadLength());
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void whatWasSealedIsReadWhereverItLies(
             @ForAll @Size(max = 200) byte[] payload, @ForAll long sequence, @ForAll @IntRange(max = 70) int at) {
         byte[] bytes = sealed(FrameFlyweight.KIND_DATA, sequence, payload);
@@ -53,7 +53,7 @@ class FrameFlyweightTest {
         assertArrayEquals(payload, read);
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void everyFlippedBitIsSeen(
             @ForAll @Size(max = 100) byte[] payload,
             @ForAll @IntRange(max = 131) int at,
@@ -63,7 +63,7 @@ class FrameFlyweightTest {
         assertNotEquals(Fault.NONE, wrap(bytes));
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void noiseAndPiecesAreRefusedWithoutAnException(
             @ForAll @Size(max = 120) byte[] noise, @ForAll @IntRange(max = 60) int cut) {
         assertNotEquals(Fault.NONE, wrap(noise));

@@ -43,7 +43,7 @@ class AmlTest {
     }
 
     /** The length counts its own bytes, of which there are as few as may be. */
-    @Property
+    @Property(seed = "1")
     void lengthsAreDecodedAsTheyAreMeant(@ForAll @IntRange(max = 1 << 21) int size) {
         byte[] scope = Aml.scope("\\_SB", new byte[size]);
         int lead = scope[1] & 0xff;

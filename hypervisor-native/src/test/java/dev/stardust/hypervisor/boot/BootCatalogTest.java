@@ -167,7 +167,7 @@ class BootCatalogTest {
         assertThrows(BootException.class, () -> BootCatalog.checkForBios(iso.image()));
     }
 
-    @Property(tries = 3000)
+    @Property(tries = 3000, seed = "1")
     void hostileCatalogGivesEntriesOrARefusal(
             @ForAll @Size(max = 40) byte[] junk, @ForAll @IntRange(max = 300) int at, @ForAll boolean sections) {
         iso = new TestIso(24);

@@ -144,7 +144,7 @@ class BzImageTest {
                 .contains("is empty"));
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void changedHeaderLoadsInsideMemoryOrIsRefused(
             @ForAll long junk,
             @ForAll @IntRange(min = 1, max = 8) int width,
@@ -162,7 +162,7 @@ class BzImageTest {
         }
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void cutImageIsRefused(@ForAll @IntRange(max = TestBzImage.KERNEL_OFFSET + 0x200) int length) {
         byte[] cut = Arrays.copyOf(TestBzImage.of(KERNEL), length);
         assertThrows(BootException.class, () -> load(cut, null));

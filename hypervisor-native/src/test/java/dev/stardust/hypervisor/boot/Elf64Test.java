@@ -99,7 +99,7 @@ class Elf64Test {
         assertRefused(TestElf.withNotes(elf, notes), "note that reaches out");
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void anyBytesAsNotesGiveNotesInBoundsOrARefusal(
             @ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 3) int keep) {
         // Small numbers in the places of sizes let some of them pass.
@@ -208,7 +208,7 @@ class Elf64Test {
         assertTrue(text.contains(told), text);
     }
 
-    @Property
+    @Property(seed = "1")
     void cutFileIsRefused(@ForAll @IntRange(max = 0x1002) int length) {
         byte[] file = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);
         byte[] cut = java.util.Arrays.copyOf(file, length);
@@ -217,7 +217,7 @@ class Elf64Test {
         }
     }
 
-    @Property(tries = 5000)
+    @Property(tries = 5000, seed = "1")
     void changedHeadersGiveSegmentsInBoundsOrARefusal(
             @ForAll @Size(min = 1, max = 4) byte[] junk, @ForAll @IntRange(max = 119) int at) {
         byte[] file = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);

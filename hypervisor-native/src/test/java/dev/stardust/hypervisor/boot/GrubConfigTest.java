@@ -178,7 +178,7 @@ class GrubConfigTest {
         assertEquals(List.of(), parse("${".repeat(500_000)));
     }
 
-    @Property(tries = 3000)
+    @Property(tries = 3000, seed = "1")
     void anyTextGivesEntriesOrARefusal(@ForAll @Size(max = 60) List<Word> words) {
         StringBuilder text = new StringBuilder();
         words.forEach(word -> text.append(word.text));

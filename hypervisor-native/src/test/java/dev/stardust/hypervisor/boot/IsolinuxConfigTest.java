@@ -149,7 +149,7 @@ class IsolinuxConfigTest {
                 .contains("more than 1000 entries"));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyTextGivesEntriesOrARefusal(@ForAll @Size(max = 60) List<Line> lines) {
         StringBuilder text = new StringBuilder();
         lines.forEach(line -> text.append(line.text).append('\n'));

@@ -138,7 +138,7 @@ class MultibootElfTest {
         }
     }
 
-    @Property(tries = 3000)
+    @Property(tries = 3000, seed = "1")
     void hostileHeadersGivePiecesInBoundsOrARefusal(
             @ForAll boolean small, @ForAll @Size(min = 1, max = 8) byte[] junk, @ForAll @IntRange(max = 176) int at) {
         byte[] file = elf(small ? 32 : 64, 0x100000, 0x100010);

@@ -234,7 +234,7 @@ class MultibootHeaderTest {
         assertTrue(refusal(file).contains(told), () -> refusal(file));
     }
 
-    @Property(tries = 3000)
+    @Property(tries = 3000, seed = "1")
     void hostileHeaderGivesPiecesInBoundsOrARefusal(
             @ForAll boolean second, @ForAll @Size(min = 1, max = 8) byte[] junk, @ForAll @IntRange(max = 100) int at) {
         byte[] file = second

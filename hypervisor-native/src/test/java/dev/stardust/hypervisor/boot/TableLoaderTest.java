@@ -23,7 +23,7 @@ class TableLoaderTest {
     private final Map<String, ByteBuffer> files = new HashMap<>();
     private final Map<String, Integer> places = new HashMap<>();
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void tablesPointToEachOtherWhereverTheyAre(
             @ForAll @IntRange(min = 1, max = 0x3fff_ffff) int tables,
             @ForAll @IntRange(min = 1, max = 0xfff) int rsdp) {

@@ -83,21 +83,21 @@ class StateFormatTest {
         assertTrue(refusal(state.bytes()).contains("twice"), refusal(state.bytes()));
     }
 
-    @Property
+    @Property(seed = "1")
     void everyChangedByteIsNoticed(@ForAll @IntRange(max = 79) int at, @ForAll @ByteRange(min = 1) byte change) {
         byte[] bytes = sample().bytes().clone();
         bytes[at % bytes.length] ^= change;
         refusal(bytes);
     }
 
-    @Property
+    @Property(seed = "1")
     void everyCutIsNoticed(@ForAll @IntRange(max = 79) int length) {
         byte[] bytes = sample().bytes();
         refusal(Arrays.copyOf(bytes, length % bytes.length));
     }
 
     /** Past the checksum, which an attacker can compute, the parser itself must hold. */
-    @Property
+    @Property(seed = "1")
     void anythingUnderAGoodChecksumIsReadOrRefusedInWords(
             @ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 5) int sections) {
         ByteBuffer state = ByteBuffer.allocate(16 + junk.length + 4).order(ByteOrder.LITTLE_ENDIAN);

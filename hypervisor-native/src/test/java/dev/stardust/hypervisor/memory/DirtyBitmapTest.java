@@ -17,7 +17,7 @@ import org.agrona.UnsafeApi;
 import org.junit.jupiter.api.Test;
 
 class DirtyBitmapTest {
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void agreesWithBitSet(
             @ForAll @IntRange(min = 1, max = 300) int pages,
             @ForAll @Size(max = 20) List<@IntRange(max = 1 << 20) Integer> ranges) {

@@ -58,7 +58,7 @@ class GuestMemoryTest {
         }
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void rangeIsInsideOnlyIfEveryByteIs(@ForAll long address, @ForAll long length) {
         try (GuestMemory memory = GuestMemory.create(4096)) {
             boolean inside = java.math.BigInteger.valueOf(address)
@@ -71,7 +71,7 @@ class GuestMemoryTest {
         }
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void everyByteOfLargeRamHasOnePlaceInTheRowAndTheHoleHasNone(@ForAll @LongRange(max = 7L << 30) long address) {
         long hole = 3L << 30;
         long high = 4L << 30;

@@ -39,14 +39,14 @@ class MetricsTest {
         assertTrue(Math.abs(foundNs - expectedNs) <= expectedNs / 16, foundNs + " is not near " + expectedNs);
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void anyDurationIsTakenAndIsThere(@ForAll long durationNs) {
         LatencyRecorder recorder = new LatencyRecorder();
         recorder.record(durationNs);
         assertEquals(1, recorder.read().count());
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void durationsAreToldToASixteenth(@ForAll @LongRange(min = 10_000, max = 100_000_000_000L) long durationNs) {
         LatencyRecorder recorder = new LatencyRecorder();
         recorder.record(durationNs);

@@ -46,7 +46,7 @@ class NbdFuzzTest {
         Files.delete(dir);
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void nonsenseInAHandshakeHarmsNobody(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         try (NbdClient client = new NbdClient(dir.resolve("s"))) {
@@ -56,7 +56,7 @@ class NbdFuzzTest {
         nobodyIsHarmed(random);
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void nonsenseInRequestsHarmsNobody(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         String export = random.nextBoolean() ? "disk-0" : "sealed";

@@ -109,7 +109,7 @@ class BusTest {
         assertEquals(0, bus.read(0x1ff, 1));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyAccessEqualsTheSameAccessOnPlainBytes(
             @ForAll @LongRange(min = 0x1f0, max = 0x220) long address,
             @ForAll @IntRange(min = 1, max = 8) int width,

@@ -116,7 +116,7 @@ class FirmwareConfigTest {
         }
     }
 
-    @Property
+    @Property(seed = "1")
     void anyAccessesAreTaken(@ForAll @Size(max = 200) long[] accesses) {
         for (long bits : accesses) {
             Access access = Access.of(bits);
@@ -130,7 +130,7 @@ class FirmwareConfigTest {
         assertEquals("QEMU", new String(read(0, 4), StandardCharsets.US_ASCII));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyPartOfAnyItemIsItsBytesAndThenZeros(
             @ForAll @LongRange(max = 0xffff_ffffL) long selector, @ForAll @IntRange(max = 400) int count) {
         byte[] item =

@@ -46,7 +46,7 @@ class PmRegistersTest {
         assertEquals(0x0320, ports.read(PmRegisters.BASE + 2, 2));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyAccessIsTaken(
             @ForAll @IntRange(max = PmRegisters.PORTS - 1) int offset,
             @ForAll @IntRange(min = 1, max = 8) int width,

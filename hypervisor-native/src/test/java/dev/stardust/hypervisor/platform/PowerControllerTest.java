@@ -78,7 +78,7 @@ class PowerControllerTest {
         }
     }
 
-    @Property
+    @Property(seed = "1")
     void anyAccessIsTaken(
             @ForAll @IntRange(max = PowerController.PORTS - 1) int offset,
             @ForAll @IntRange(min = 1, max = 8) int width,

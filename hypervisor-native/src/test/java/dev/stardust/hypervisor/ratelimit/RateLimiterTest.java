@@ -112,7 +112,7 @@ class RateLimiterTest {
     }
 
     /** Never more than burst and rate allow, but for the last request; and waiting as told is always enough. */
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void ratesHoldWhateverIsAskedFor(
             @ForAll long seed,
             @ForAll @LongRange(min = 100, max = Rate.MAX_PER_SECOND) long perSecond,

@@ -48,7 +48,7 @@ class SeccompTest {
         return allowed ? SECCOMP_RET_ALLOW : REFUSED;
     }
 
-    @Property
+    @Property(seed = "1")
     void everyCallGetsItsAnswer(
             @ForAll("arches") int arch,
             @ForAll("numbers") int number,

@@ -82,7 +82,7 @@ class TransportStateTest {
     }
 
     /** Bytes with a right checksum are parsed to something, or refused with a sentence. */
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void anyBytesAreParsedOrRefused(@ForAll int position, @ForAll int value, @ForAll byte[] tail) {
         byte[] bytes = Arrays.copyOf(golden(), golden().length + tail.length % 16);
         ByteBuffer buffer = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);

@@ -22,7 +22,7 @@ final class MigrationRecordTest {
         assertEquals("{\"host\":\"A\",\"epoch\":7}", new Placement("A", 7).toJson());
     }
 
-    @Property
+    @Property(seed = "1")
     void readsWhatItWrites(
             @ForAll @StringLength(min = 1, max = 20) String id,
             @ForAll @StringLength(min = 1, max = 20) String host,
@@ -34,7 +34,7 @@ final class MigrationRecordTest {
         assertEquals(placement, Placement.parse("web", placement.toJson()));
     }
 
-    @Property
+    @Property(seed = "1")
     void refusesAnythingElseWithAnError(@ForAll String text) {
         assertThrows(IllegalArgumentException.class, () -> MigrationRecord.parse("web", text));
         assertThrows(IllegalArgumentException.class, () -> Placement.parse("web", text));

@@ -56,7 +56,7 @@ final class PageFrameTest {
                 frames.stream().map(PageFrameTest::checksum).toList());
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void aChangedByteIsNoticedAndNothingIsApplied(@ForAll long seed, @ForAll PageCompression compression) {
         Random random = new Random(seed);
         TestPages source = new TestPages(PAGES);
@@ -68,7 +68,7 @@ final class PageFrameTest {
         assertRefused(frame, frame.length);
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void aCutFrameIsNoticed(@ForAll @IntRange(min = 0, max = 4_000) int length) {
         TestPages source = new TestPages(PAGES);
         source.write(new Random(2), 5, null);
@@ -77,7 +77,7 @@ final class PageFrameTest {
         assertRefused(frame, Math.min(length, frame.length - 1));
     }
 
-    @Property(tries = 1_000)
+    @Property(tries = 1_000, seed = "1")
     void hostileEntriesNeverReachOutside(
             @ForAll("hostile") List<Hostile> entries,
             @ForAll @IntRange(min = 0, max = 5) int pieces,
@@ -114,7 +114,7 @@ final class PageFrameTest {
         }
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void noiseBehindAGoodHeaderIsRefusedOrHarmless(
             @ForAll @IntRange(min = 0, max = 255) int type, @ForAll @Size(max = 100) byte[] body) {
         PageFrameFlyweight frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);

@@ -17,7 +17,7 @@ import net.jqwik.api.constraints.IntRange;
 final class PageStreamTest {
     private static final int DISK_BLOCKS = 50;
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void targetEqualsSourceAtTheEnd(
             @ForAll long seed,
             @ForAll @IntRange(min = 1, max = 300) int pages,

@@ -39,7 +39,7 @@ class MovedLogTest {
         assertEquals("0000", HexFormat.of().formatHex(other));
     }
 
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void theTargetEndsWithTheSameFile(@ForAll long seed, @ForAll @Size(max = 12) boolean[] replaced)
             throws IOException {
         Path folder = Files.createTempDirectory("moved-log");

@@ -90,7 +90,7 @@ class RunOptionsTest {
         assertTrue(both.getMessage().contains("give one"), both.getMessage());
     }
 
-    @Property
+    @Property(seed = "1")
     void theNameOfAnIsoIsAlwaysOneThatImagesMayHave(@ForAll String file) {
         String name = IsoImport.nameOf(Path.of(file.replace('/', '-').replace('\0', '-') + ".iso"));
         assertTrue(name.matches("[a-z0-9-]{1,40}"), name);

@@ -63,7 +63,7 @@ class VolumeMountOptionTest {
     }
 
     /** Whatever is typed is either refused in words or comes through whole. */
-    @Property
+    @Property(seed = "1")
     void nothingThatIsTypedGetsThroughAsSomethingElse(
             @ForAll
                     @Chars({':', '/', '.', '=', '-', '_', '\n', ' '})

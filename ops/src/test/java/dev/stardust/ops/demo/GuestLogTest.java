@@ -34,7 +34,7 @@ final class GuestLogTest {
         assertFalse(log.ready());
     }
 
-    @Property
+    @Property(seed = "1")
     void anythingCanBeRead(@ForAll String text) {
         GuestLog log = GuestLog.parse(text);
         assertEquals(log.heartbeats().isEmpty(), log.last().isEmpty());

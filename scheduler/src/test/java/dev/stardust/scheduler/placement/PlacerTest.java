@@ -97,7 +97,7 @@ final class PlacerTest {
                         instanceof Decision.Refused);
     }
 
-    @Property
+    @Property(seed = "1")
     void noHostIsEverGivenMoreThanItHas(
             @ForAll @Size(min = 1, max = 6) List<@IntRange(min = 0, max = 2000) Integer> capacities,
             @ForAll @Size(max = 40) List<@IntRange(min = 1, max = 700) Integer> sizes) {

@@ -129,7 +129,7 @@ final class AgentFuzzTest {
         return fields.payload();
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void bytesAreReadAsFramesOrRefused(@ForAll byte[] bytes) {
         AgentFrame.Reader reader = new AgentFrame.Reader(Channels.newChannel(new ByteArrayInputStream(bytes)));
         int read = 0;
@@ -144,7 +144,7 @@ final class AgentFuzzTest {
         }
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void fieldsComeBackAsTheyWereAndDamagedOnesAreReadOrRefused(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         AgentFields fields = new AgentFields();

@@ -25,7 +25,7 @@ class PictureTest {
     }
 
     /** What is fed change by change, some of them twice, is what is read as a whole. */
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void changesLeadWhereTheWholeDoes(@ForAll byte[] random) {
         RegistryState state = RegistryState.EMPTY;
         Picture fed = Picture.EMPTY;

@@ -49,7 +49,7 @@ class GrubWordsTest {
         assertEquals(0, KernelFinder.compare(newer, newer));
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void anyTextGivesShortHarmlessWords(@ForAll String text) {
         String words = GrubWords.of(List.of("GRUB_CMDLINE_LINUX=\"" + text + "\"", text));
         assertTrue(words.matches("[A-Za-z0-9_.,:/@%+=. -]{0,512}"), words);

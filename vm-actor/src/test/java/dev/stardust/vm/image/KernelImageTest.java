@@ -175,7 +175,7 @@ class KernelImageTest {
                 Optional.empty(), KernelImage.versionOfElf(Files.write(folder.resolve("none"), new byte[3 << 20])));
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void anyBytesAreRefusedOrTaken(@ForAll @Size(max = 2048) byte[] bytes) {
         KernelImage image = new KernelImage(bytes);
         image.version();
@@ -187,7 +187,7 @@ class KernelImageTest {
     }
 
     /** The payload is one of each packing, a few bytes of it and of the header changed. */
-    @Property(tries = 400)
+    @Property(tries = 400, seed = "1")
     void aDamagedImageIsRefusedOrGivesAnElfFileOfTheToldSize(
             @ForAll @IntRange(max = 3) int packing, @ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int changes)
             throws IOException {

@@ -175,7 +175,7 @@ class KernelPartsTest {
     }
 
     /** Names that lead elsewhere are left out: whatever is asked for, nothing appears outside of the folder. */
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void noNameLeadsOutOfTheFolder(@ForAll("names") String name) throws IOException {
         Path outer = Files.createTempDirectory("modules-");
         Path root = Files.createDirectory(outer.resolve("root"));

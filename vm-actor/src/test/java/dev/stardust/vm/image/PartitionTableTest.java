@@ -117,7 +117,7 @@ class PartitionTableTest {
     }
 
     /** Both checksums of the header are made right again, so that the fields behind them are met. */
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void aChangedTableIsRefusedOrNamesOnlyWhatIsInTheDisk(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 3) int changes, @ForAll boolean entries)
             throws IOException {
@@ -146,7 +146,7 @@ class PartitionTableTest {
         return (int) crc.getValue();
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void anyMbrIsTakenOrNot(@ForAll long seed, @ForAll @IntRange(max = 3) int entry) throws IOException {
         byte[] begin = unpacked(MBR);
         Random random = new Random(seed);

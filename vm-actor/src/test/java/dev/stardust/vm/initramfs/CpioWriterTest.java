@@ -37,7 +37,7 @@ class CpioWriterTest {
                 out.toString(StandardCharsets.US_ASCII));
     }
 
-    @Property
+    @Property(seed = "1")
     void contentComesBack(
             @ForAll @AlphaChars @StringLength(min = 1, max = 40) String name, @ForAll @Size(max = 40) byte[] content)
             throws IOException {

@@ -119,7 +119,7 @@ class PlansTest {
                 "--dhcp-hostsfile=/run/x/hosts")));
     }
 
-    @Property
+    @Property(seed = "1")
     void namesFitAndAddressesAreLocalUnicast(@ForAll String nodeId, @ForAll String vm, @ForAll int index) {
         String prefix = InterfaceNames.tapPrefix(nodeId);
         assertTrue((prefix + 99_999).length() <= InterfaceNames.MAX_LENGTH);

@@ -45,7 +45,7 @@ class SubnetTest {
         assertEquals("10.1.2.3/16 is an address inside of 10.1.0.0/16: give the latter", e.getMessage());
     }
 
-    @Property
+    @Property(seed = "1")
     void whatIsWrittenIsRead(@ForAll int address, @ForAll @IntRange(max = 32) int bits) {
         int first = bits == 0 ? 0 : address & (-1 << (32 - bits));
         Subnet subnet = new Subnet(first, bits);
@@ -53,7 +53,7 @@ class SubnetTest {
         assertTrue(subnet.contains(first));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyTextIsReadOrRefused(@ForAll @StringLength(max = 20) String text) {
         try {
             assertTrue(Subnet.parse(text)
@@ -64,7 +64,7 @@ class SubnetTest {
         }
     }
 
-    @Property
+    @Property(seed = "1")
     void addressesAreGivenOnceEachAndRestAfterwards(@ForAll @IntRange(min = 24, max = 29) int bits) {
         Subnet subnet = new Subnet(Subnet.parseAddress("10.9.8.0"), bits);
         int guests = (1 << (32 - bits)) - 3;

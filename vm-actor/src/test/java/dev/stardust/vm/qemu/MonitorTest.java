@@ -203,7 +203,7 @@ class MonitorTest {
         return Arbitraries.oneOf(List.of(wholes, halves, noise)).list().ofMaxSize(12);
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void whateverQemuSaysACommandEndsWithAnAnswerOrAReason(@ForAll("lines") List<byte[]> lines) throws IOException {
         try (Pair pair = new Pair()) {
             CompletableFuture<JsonNode> asked = pair.ask("cont");

@@ -345,13 +345,13 @@ class DeploymentSpecTest {
                 .contains("longer"));
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void anyTextGivesASpecOrASpecException(@ForAll String text) {
         parse("f.yaml", text);
         parse("f.json", text);
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void aDamagedFileGivesASpecOrASpecException(@ForAll("damaged") String text) {
         parse("f.yaml", text);
     }

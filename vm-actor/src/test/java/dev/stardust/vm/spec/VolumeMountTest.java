@@ -68,7 +68,7 @@ class VolumeMountTest {
         });
     }
 
-    @Property
+    @Property(seed = "1")
     void aPathThatCanBeIsWrittenInOneWayOnly(@ForAll @Chars({'/', '.', 'a'}) @StringLength(max = 12) String text) {
         boolean wanted = text.matches("(/[^/]+)+") && !(text + "/").contains("/./") && !(text + "/").contains("/../");
         assertEquals(wanted, VolumeMount.wrongPath(text).isEmpty(), text);

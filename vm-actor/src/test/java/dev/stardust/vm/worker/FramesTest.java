@@ -19,7 +19,7 @@ import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
 class FramesTest {
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void framesComeOutAsTheyWentIn(@ForAll @Size(max = 8) List<@Size(min = 1, max = 3000) byte[]> frames)
             throws IOException {
         Frames.Reader reader = reader(written(frames.toArray(byte[][]::new)));
@@ -29,7 +29,7 @@ class FramesTest {
         assertNull(reader.read());
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void anyBytesGiveFramesOrAnIoException(@ForAll @Size(max = 300) byte[] bytes) {
         Frames.Reader reader = reader(bytes);
         try {

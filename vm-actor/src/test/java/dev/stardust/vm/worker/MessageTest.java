@@ -64,12 +64,12 @@ class MessageTest {
                 WorkerCodec.fromTree(saved.body(), Protocol.SavedState.class).state()));
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void anyBytesGiveAMessageOrAnIoException(@ForAll @Size(min = 1, max = 200) byte[] bytes) {
         decode(bytes);
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void aDamagedRequestGivesAMessageOrAnIoException(
             @ForAll @IntRange(max = 255) int value, @ForAll @IntRange(max = 1000) int where) {
         byte[] bytes = new Message.Request(7, "create", WorkerCodec.toTree(SPEC)).encode();

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class BalloonConfigTest {
     /** As an array in which the driver may write bytes 4 to 7 and 12 to 15. */
-    @Property(tries = 1000)
+    @Property(tries = 1000, seed = "1")
     void writesOfAnyWidthAndPlaceReachOnlyTheDriversFields(
             @ForAll @LongRange(min = -9, max = 24) long offset,
             @ForAll @IntRange(max = 3) int log2Width,

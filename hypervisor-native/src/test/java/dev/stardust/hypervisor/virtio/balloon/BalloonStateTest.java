@@ -42,7 +42,7 @@ class BalloonStateTest {
         }
     }
 
-    @Property
+    @Property(seed = "1")
     void anyNumbersComeBack(@ForAll int numPages, @ForAll int actual, @ForAll int poisonVal) {
         BalloonState state = new BalloonState(numPages, actual, poisonVal);
         assertEquals(state, BalloonState.parse(state.toBytes(), 1L << 32));

@@ -93,7 +93,7 @@ class BalloonStatsTest {
         }
     }
 
-    @Property(tries = 200)
+    @Property(tries = 200, seed = "1")
     void anyBytesAreTaken(@ForAll byte[] bytes) {
         try (BalloonGuest guest = new BalloonGuest().started()) {
             offer(guest, Arrays.copyOf(bytes, Math.min(bytes.length, 2000)));

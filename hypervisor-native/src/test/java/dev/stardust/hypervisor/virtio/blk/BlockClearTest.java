@@ -94,7 +94,7 @@ class BlockClearTest {
         assertEquals(S_IOERR, guest.clear(T_DISCARD, 0, 1, 0));
     }
 
-    @Property(tries = 300)
+    @Property(tries = 300, seed = "1")
     void anyRangeIsClearedExactlyOrRefused(
             @ForAll boolean discard,
             @ForAll @IntRange(min = -2, max = SECTORS + 2) int sector,

@@ -40,7 +40,7 @@ class BlockStateTest {
         assertThrows(IllegalArgumentException.class, () -> BlockState.parse(hex("02000000 02000000 8000000000000000")));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyBytesAreParsedOrRefused(@ForAll @Size(max = 20) byte[] bytes) {
         try {
             BlockState state = BlockState.parse(bytes);

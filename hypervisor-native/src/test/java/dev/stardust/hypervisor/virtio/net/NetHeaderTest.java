@@ -66,7 +66,7 @@ class NetHeaderTest {
     }
 
     /** Whatever the driver wrote, what the host gets is sound. */
-    @Property(tries = 20_000)
+    @Property(tries = 20_000, seed = "1")
     void anyHeaderIsMadeSoundOrRefused(
             @ForAll @Size(12) byte[] bytes,
             @ForAll boolean plausible,

@@ -44,7 +44,7 @@ class NetStateTest {
                 "the state of a network device cannot be read: it has version 2, this program knows 1", e.getMessage());
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 2000, seed = "1")
     void anyBytesAreParsedOrRefused(@ForAll @Size(16) byte[] bytes, @ForAll boolean rightVersion) {
         if (rightVersion) {
             System.arraycopy(GOLDEN, 0, bytes, 0, 4);

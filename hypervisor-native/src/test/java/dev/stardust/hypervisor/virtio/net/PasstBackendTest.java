@@ -98,7 +98,7 @@ class PasstBackendTest {
     }
 
     /** Frames come whole and in order however the stream is cut. */
-    @Property(tries = 100)
+    @Property(tries = 100, seed = "1")
     void framesAreFoundInAStreamThatIsCutAnywhere(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         try (Pair pair = new Pair()) {

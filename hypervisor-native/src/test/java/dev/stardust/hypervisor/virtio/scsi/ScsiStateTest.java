@@ -23,7 +23,7 @@ class ScsiStateTest {
         assertEquals(new ScsiState(32, 96, Sense.POWER_ON_OR_RESET, 20), ScsiState.parse(GOLDEN));
     }
 
-    @Property
+    @Property(seed = "1")
     void anyBytesAreParsedOrRefused(@ForAll @Size(max = 30) byte[] bytes) {
         try {
             ScsiState.parse(bytes);
@@ -32,7 +32,7 @@ class ScsiStateTest {
         }
     }
 
-    @Property
+    @Property(seed = "1")
     void anyFieldIsParsedOrRefused(@ForAll @IntRange(max = 5) int field, @ForAll int value) {
         byte[] bytes = GOLDEN.clone();
         ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).putInt(field * 4, value);

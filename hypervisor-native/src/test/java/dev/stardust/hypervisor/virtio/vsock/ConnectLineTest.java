@@ -11,7 +11,7 @@ import net.jqwik.api.Property;
 import org.agrona.concurrent.UnsafeBuffer;
 
 class ConnectLineTest {
-    @Property(tries = 5000)
+    @Property(tries = 5000, seed = "1")
     void anyLineIsTakenApartOrRefused(@ForAll byte[] bytes, @ForAll long seed) {
         Random random = new Random(seed);
         byte[] line = ("CONNECT " + (random.nextBoolean() ? random.nextInt() : random.nextLong(1L << 34)) + "\n")

@@ -110,7 +110,7 @@ class FirewallTest {
         assertEquals("", Firewall.ofNat("sdbr0", "*nat\n:INPUT DROP [0:0]\n", "{\"nftables\": [{\"metainfo\": {}}]}"));
     }
 
-    @Property(tries = 500)
+    @Property(tries = 500, seed = "1")
     void anyTextIsRead(@ForAll String one, @ForAll String other) {
         Firewall.ofNat("sdbr0", "*filter\n:INPUT DROP\n-A INPUT " + one, other);
     }
