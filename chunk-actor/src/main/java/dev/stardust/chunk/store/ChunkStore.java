@@ -36,9 +36,10 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private final Path folder;
     private final FolderLock folderLock;
     private final ChunkIndex index = new ChunkIndex();
+    private final SegmentLedger ledger;
     private final SegmentLog segments;
     private final ConcurrentHashMap<ChunkId, Integer> pins = new ConcurrentHashMap<>();
-    private final GroupSync groupSync = new GroupSync(this::syncActive);
+
     private final Writers writers = new Writers();
     private final Quarantine quarantine;
 
@@ -50,13 +51,6 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     private final ReentrantLock collecting = new ReentrantLock();
 
-    /** Guards all that follows. */
-    private final ReentrantLock appending = new ReentrantLock();
-
-    private long appended;
-
-    private long rawBytes;
-    private long storedBytes;
     private boolean closed;
     private volatile int zstdLevel = ChunkCodec.DEFAULT_LEVEL;
 
@@ -64,7 +58,8 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         this.folder = folder;
         this.folderLock = folderLock;
         quarantine = new Quarantine(folder);
-        segments = SegmentLog.open(folder, segmentBytes, opener, new Loader());
+        ledger = new SegmentLedger(folder, segmentBytes, opener, index, quarantine);
+        segments = ledger.segments();
     }
 
     /**
@@ -86,25 +81,6 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         } catch (IOException | RuntimeException e) {
             lock.close();
             throw e;
-        }
-    }
-
-    /** Fills the index. */
-    private final class Loader implements SegmentLog.Visitor {
-        @Override
-        public void expect(long records) {
-            index.reserve(records);
-        }
-
-        @Override
-        public void segment(int number, SegmentIndex found) {
-            found.forEach((fingerprint, offset) -> {
-                if (!quarantine.contains(number, offset)) {
-                    index.add(fingerprint, ChunkIndex.place(number, offset));
-                }
-            });
-            rawBytes += found.rawBytes();
-            storedBytes += found.storedBytes();
         }
     }
 
@@ -148,7 +124,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         enter();
         try {
             // Compressed outside the lock, and only when it is new.
-            return keep(id) ? 0 : append(ChunkCodec.encode(id, raw, zstdLevel));
+            return keep(id) ? 0 : ledger.append(ChunkCodec.encode(id, raw, zstdLevel), this::keep);
         } finally {
             leave();
         }
@@ -167,7 +143,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
                 return 0;
             }
             ChunkCodec.decode(chunk);
-            return append(chunk);
+            return ledger.append(chunk, this::keep);
         } finally {
             leave();
         }
@@ -316,14 +292,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public void sync() throws IOException {
         enter();
         try {
-            long target;
-            appending.lock();
-            try {
-                target = appended;
-            } finally {
-                appending.unlock();
-            }
-            groupSync.upTo(target);
+            ledger.sync();
         } finally {
             leave();
         }
@@ -331,18 +300,12 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /** How often the disk was synced for {@link #sync()}. */
     long syncs() {
-        return groupSync.syncs();
+        return ledger.syncs();
     }
 
     /** What the store holds now. */
     public StoreStats stats() {
-        appending.lock();
-        try {
-            return new StoreStats(
-                    index.size(), rawBytes, storedBytes, segments.count(), segments.damagedBytes(), index.bytes());
-        } finally {
-            appending.unlock();
-        }
+        return ledger.stats();
     }
 
     /** Syncs, closes the files and frees the folder. */
@@ -353,7 +316,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             if (!closed) {
                 closed = true;
                 try {
-                    syncActive();
+                    ledger.syncActive();
                     segments.finish();
                 } finally {
                     segments.close();
@@ -385,37 +348,6 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private boolean keep(ChunkId id) throws IOException {
         Hit hit = find(id);
         return hit != null && index.touch(ChunkIndex.fingerprint(id), hit.place);
-    }
-
-    private int append(StoredChunk chunk) throws IOException {
-        appending.lock();
-        try {
-            groupSync.check();
-            if (keep(chunk.id())) {
-                return 0;
-            }
-            SegmentLog.Appended at = appendLocked(chunk);
-            index.add(ChunkIndex.fingerprint(chunk.id()), at.place());
-            return at.recordBytes();
-        } finally {
-            appending.unlock();
-        }
-    }
-
-    private SegmentLog.Appended appendLocked(StoredChunk chunk) throws IOException {
-        SegmentLog.Appended at;
-        try {
-            at = segments.append(chunk);
-        } catch (DiskFullException e) {
-            throw e;
-        } catch (IOException e) {
-            groupSync.fail(e);
-            throw e;
-        }
-        rawBytes += chunk.rawLength();
-        storedBytes += chunk.bytes().remaining();
-        appended++;
-        return at;
     }
 
     /**
@@ -505,23 +437,12 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /** The records of a segment, as of now. */
     SegmentIndex records(int number) throws IOException {
-        appending.lock();
-        try {
-            return segments.records(number);
-        } finally {
-            appending.unlock();
-        }
+        return ledger.records(number);
     }
 
     /** For a {@link Sweeper}: begins a new segment, so that the last one is full. */
     void roll() throws IOException {
-        appending.lock();
-        try {
-            groupSync.check();
-            segments.rollIfWritten();
-        } finally {
-            appending.unlock();
-        }
+        ledger.roll();
     }
 
     /**
@@ -530,38 +451,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
      */
     long cutTail() throws IOException {
         life.writeLock().lock();
-        appending.lock();
         try {
-            groupSync.check();
-            SegmentFile active = segments.active();
-            if (active == null || quarantine.containsAnyOf(active.number())) {
-                return 0;
-            }
-            SegmentIndex records = segments.records(active.number());
-            int keep = records.count();
-            long raw = 0;
-            long stored = 0;
-            while (keep > 0) {
-                int offset = records.offset(keep - 1);
-                SegmentFormat.Header h = RecordReader.local().header(active.file(), offset);
-                long place = ChunkIndex.place(active.number(), offset);
-                if (h == null || !index.removeUntouched(records.fingerprint(keep - 1), place)) {
-                    break;
-                }
-                raw += h.rawLength();
-                stored += h.storedLength();
-                keep--;
-            }
-            if (keep == records.count()) {
-                return 0;
-            }
-            SegmentIndex kept = records.first(keep, raw, stored);
-            segments.cut(kept);
-            rawBytes -= raw;
-            storedBytes -= stored;
-            return records.end() - kept.end();
+            return ledger.cutTail();
         } finally {
-            appending.unlock();
             life.writeLock().unlock();
         }
     }
@@ -569,18 +461,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** For a {@link Sweeper}: appends a chunk anew; gives its bytes. */
     int appendAgain(SegmentFile from, int offset, long place) throws IOException {
         enter();
-        appending.lock();
         try {
-            groupSync.check();
-            SegmentFormat.Header h = RecordReader.local().header(from.file(), offset);
-            if (h == null) {
-                throw new CorruptChunkException("no sound record at " + offset);
-            }
-            SegmentLog.Appended at = appendLocked(RecordReader.local().chunk(from.file(), offset, h));
-            index.move(ChunkIndex.fingerprint(h.id()), place, at.place());
-            return at.recordBytes();
+            return ledger.appendAgain(from, offset, place);
         } finally {
-            appending.unlock();
             leave();
         }
     }
@@ -588,32 +471,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** For a {@link Sweeper}: deletes a segment whose chunks are elsewhere or not needed. */
     void removeSegment(int number, SegmentIndex records) throws IOException {
         life.writeLock().lock();
-        appending.lock();
         try {
-            segments.remove(number);
-            quarantine.forget(number);
-            rawBytes -= records.rawBytes();
-            storedBytes -= records.storedBytes();
+            ledger.remove(number, records);
         } finally {
-            appending.unlock();
             life.writeLock().unlock();
         }
-    }
-
-    private long syncActive() throws IOException {
-        SegmentFile segment;
-        long reached;
-        appending.lock();
-        try {
-            segment = segments.active();
-            reached = appended;
-        } finally {
-            appending.unlock();
-        }
-        if (segment != null) {
-            segment.sync();
-        }
-        return reached;
     }
 
     private void enter() throws IOException {
