@@ -96,6 +96,8 @@ enum {
     OP_MOUNT_VOLUME,
     OP_SET_UP,
     OP_NEW_NETWORK,
+    OP_HOLD,
+    OP_RELEASE,
 };
 
 /* A stream: what the host opened, until it has ended. Index in a table is not its number. */

@@ -1,6 +1,7 @@
 #include "children.h"
 
 #include "agent.h"
+#include "hold.h"
 #include "workload.h"
 
 #include <sys/wait.h>
@@ -20,7 +21,7 @@ bool children_reap(void) {
         if (pid == expected) {
             expected = 0;
             expected_ended();
-        } else if (!exec_ended(pid, status)) {
+        } else if (!hold_ended(pid) && !exec_ended(pid, status)) {
             workload_ended(pid, status);
         }
     }

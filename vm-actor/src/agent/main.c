@@ -6,6 +6,7 @@
 #include "children.h"
 #include "cmdline.h"
 #include "console.h"
+#include "hold.h"
 #include "host.h"
 #include "network.h"
 #include "poll.h"
@@ -94,6 +95,7 @@ static int serve_machine(void) {
     if (!watch_signals()) {
         return 1;
     }
+    hold_allow();
     network_begin();
     host_at_devices();
     serve();

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "agent.h"
 #include "filesystems.h"
+#include "hold.h"
 #include "network.h"
 #include "power.h"
 #include "resolver.h"
@@ -18,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/random.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -172,6 +174,15 @@ static bool stir(const struct frame *frame) {
     return good;
 }
 
+/* By chance: the same bundle runs under the same name in many clusters. */
+static bool new_machine_id(void) {
+    unsigned long long chance[2];
+    char line[40];
+    return getrandom(chance, sizeof chance, 0) == sizeof chance
+        && snprintf(line, sizeof line, "%016llx%016llx\n", chance[0], chance[1]) > 0
+        && put_text("/etc/machine-id", line, true) && put_text("/var/lib/dbus/machine-id", line, false);
+}
+
 static void new_host_keys(void) {
     glob_t found;
     bool had = false;
@@ -196,20 +207,19 @@ static void new_identity(const struct frame *frame) {
     char *name = text_field(frame, T_NAME);
     if (id == NULL && name == NULL) {
         if (stir(frame)) {
+            hold_became(LIFE_RESTORED);
             done(frame->stream);
         } else {
             fail(frame->stream, errno, "cannot stir the random numbers");
         }
     } else if (id == NULL || strlen(id) != 32 || strspn(id, "0123456789abcdef") != 32) {
-        fail(frame->stream, EINVAL, "a machine id has 32 digits, 0 to 9 and a to f");
+        fail(frame->stream, EINVAL, "an identity has 32 digits, 0 to 9 and a to f");
     } else if (strcmp(id, identity) == 0) {
         done(frame->stream);
     } else {
-        char line[40];
-        snprintf(line, sizeof line, "%s\n", id);
         if (!stir(frame)) {
             fail(frame->stream, errno, "cannot stir the random numbers");
-        } else if (!put_text("/etc/machine-id", line, true) || !put_text("/var/lib/dbus/machine-id", line, false)) {
+        } else if (!new_machine_id()) {
             fail(frame->stream, errno, "cannot write the machine id");
         } else if (name != NULL
                    && (sethostname(name, strlen(name)) < 0 || !put_text("/etc/hostname", name, true))) {
@@ -218,6 +228,7 @@ static void new_identity(const struct frame *frame) {
             resolver_write_again();
             new_host_keys();
             memcpy(identity, id, sizeof identity);
+            hold_became(LIFE_COPY);
             done(frame->stream);
         }
     }
@@ -244,6 +255,18 @@ void call(const struct frame *frame) {
         break;
     case OP_SET_TIME:
         set_time(frame);
+        hold_release(); /* The last of what any host says to a machine that has gone on. */
+        break;
+    case OP_HOLD:
+        if (hold_begin()) {
+            done(frame->stream);
+        } else {
+            fail(frame->stream, errno, "cannot have the programs wait");
+        }
+        break;
+    case OP_RELEASE:
+        hold_release();
+        done(frame->stream);
         break;
     case OP_FREEZE: {
         uint64_t limit_s = number_field(frame, T_SECONDS, FREEZE_LIMIT_S);

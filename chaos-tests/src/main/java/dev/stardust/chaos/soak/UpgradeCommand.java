@@ -33,7 +33,7 @@ final class UpgradeCommand implements Callable<Integer> {
 
     @Option(
             names = "--from",
-            paramLabel = "FVersion.FIRST",
+            paramLabel = "FOLDER",
             description =
                     "a built checkout of commit " + Version.FIRST + "; without it one is made, which takes minutes")
     private Path from;
@@ -105,6 +105,11 @@ final class UpgradeCommand implements Callable<Integer> {
         run(thirdNow, "stop", "three");
         run(thirdNow, "start", "three");
         step("nodes of today alone", () -> workTogether(firstNow, thirdNow));
+        step("a snapshot of the guest that an older worker still runs", () -> {
+            run(firstNow, "snapshot", "create", LINUX);
+            require(uptimeS(firstNow) > uptimeS, "the Linux guest did not run on");
+            return firstNow;
+        });
     }
 
     private Member start(String name, int portBase, Version version) throws IOException {

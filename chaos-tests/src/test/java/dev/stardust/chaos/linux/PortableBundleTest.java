@@ -93,7 +93,16 @@ class PortableBundleTest {
         assertTrue(on >= counted, on + " is before " + counted);
         assertEquals("goods\nbranch\n", shellThere("branch", "cat /root/state; hostname"));
         String id = "cat /etc/machine-id 2>/dev/null || echo none";
-        assertNotEquals(pair.shell("shop", id), shellThere("branch", id));
+        String once = shellThere("branch", id);
+        assertNotEquals(pair.shell("shop", id), once);
+        there("rm", "--force", "branch").ok();
+
+        // What the node has read of this file it does not read again.
+        byte[] bytes = Files.readAllBytes(Path.of(file));
+        bytes[bytes.length / 10] ^= 1;
+        Files.write(Path.of(file), bytes);
+        there("run", file, "--name", "branch").ok();
+        assertNotEquals(once, shellThere("branch", id), "another of the same name");
         there("rm", "--force", "branch").ok();
         pair.remove("shop");
     }

@@ -221,6 +221,49 @@ class PortableSnapshotTest {
     }
 
     @Test
+    void noProgramRunsOnInACopyBeforeItHasItsOwnRandomNumbersAndItsHookHasRun() throws Exception {
+        String draws = "cd /tmp; while :; do read x </proc/sys/kernel/random/uuid; echo $x >>drawn; done";
+        pair.run("-d", "--memory", "128MiB", "--name", "dice", "busybox", "sh", "-c", draws)
+                .ok();
+        pair.shell(
+                "dice",
+                "mkdir -p /etc/stardust; cd /etc/stardust; printf '#!/bin/sh\\necho $1 >>/tmp/drawn' >resumed; chmod +x resumed");
+
+        pair.cli().run("clone", "dice", "--count", "2").ok();
+
+        // The first number after the hook may have been drawn before the moment.
+        String read =
+                "cd /tmp; until [ $(grep -A2 copy drawn | wc -l) = 3 ]; do sleep 0.1; done; grep -n -A2 copy drawn";
+        List<String> one = pair.shell("dice-clone-1", read).lines().toList();
+        List<String> two = pair.shell("dice-clone-2", read).lines().toList();
+        assertEquals(one.get(0), two.get(0), "neither has drawn before its hook");
+        assertNotEquals(one.get(2), two.get(2));
+        pair.shell("dice", "! grep copy /tmp/drawn && ! grep 'tracing stop' /proc/[0-9]*/status");
+    }
+
+    @Test
+    @Tag("soak")
+    void memoryAloneGoesOnOnlyOverTheDisksOfItsMoment() throws Exception {
+        Cli cli = pair.cli();
+        runCounting("mind");
+        pair.shell("mind", "echo early >/tmp/memory; mount -o remount,ro /");
+        cli.run("snapshot", "create", "mind", "--type", "memory").ok();
+        pair.shell("mind", "echo late >/tmp/memory");
+
+        assertEquals(
+                "mind is as it was at mind-1\n",
+                cli.run("snapshot", "restore", "--forget", "mind", "mind-1")
+                        .ok()
+                        .out());
+        assertEquals(
+                "early\n", pair.shell("mind", "cat /tmp/memory; mount -o remount,rw /; echo new >/root/new; sync"));
+
+        String said = cli.run("snapshot", "restore", "mind", "mind-1").ok().out();
+        assertTrue(said.matches("mind boots from its disks, .* have changed since.* kept as mind-2\n"), said);
+        assertEquals("new\n", pair.shell("mind", "cat /root/new; [ ! -e /tmp/memory ]"));
+    }
+
+    @Test
     void whatCannotBeIsRefusedInWords() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "one", "busybox", "sleep", "1000")
                 .ok();
@@ -229,7 +272,17 @@ class PortableSnapshotTest {
                 .ok();
         assertRefused(4, "there is a snapshot keep already", "snapshot", "create", "one", "--name", "keep");
         assertRefused(3, "there is no snapshot kep", "snapshot", "restore", "one", "kep");
-        assertRefused(2, "incremental, full or disk", "snapshot", "create", "one", "--type", "half");
+        assertRefused(2, "incremental, full, disk, memory or device", "snapshot", "create", "one", "--type", "half");
+        pair.cli()
+                .run("snapshot", "create", "one", "--name", "part", "--type", "device")
+                .ok();
+        JsonNode part = pair.nodes().client(pair.first()).get("/snapshots/part");
+        assertTrue(
+                part.has("state")
+                        && part.path("memoryMib").asInt() == 0
+                        && !part.path("devices").isEmpty(),
+                part.toString());
+        assertRefused(6, "is of type device and has no disks", "clone", "part");
         assertRefused(3, "no VM none", "snapshot", "create", "none");
         assertRefused(2, "which has 128 MiB of memory", "run", "--name", "x", "--from", "keep", "--memory", "64M");
         assertRefused(2, "whose networks are nat", "run", "--name", "x", "--from", "keep", "--net", "bridge:br9");

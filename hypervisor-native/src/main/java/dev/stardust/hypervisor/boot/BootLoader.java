@@ -16,7 +16,7 @@ public final class BootLoader {
     public static EntryState load(BootSpec spec, BootTarget target) {
         try (BootFile kernel = BootFile.open("kernel", spec.kernel())) {
             if (!spec.modules().isEmpty()) {
-                requireTakesModules(spec.kernel());
+                requireTakesModules(kernel);
             }
             EntryState entry =
                     switch (spec.protocol()) {
@@ -55,9 +55,13 @@ public final class BootLoader {
     /** Refuses a kernel that takes no modules, by a {@link BootException}. */
     public static void requireTakesModules(Path file) {
         try (BootFile kernel = BootFile.open("kernel", file)) {
-            if (!MultibootKernel.isOne(kernel)) {
-                throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
-            }
+            requireTakesModules(kernel);
+        }
+    }
+
+    private static void requireTakesModules(BootFile kernel) {
+        if (!MultibootKernel.isOne(kernel)) {
+            throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
         }
     }
 }

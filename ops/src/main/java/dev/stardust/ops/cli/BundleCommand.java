@@ -46,7 +46,7 @@ final class BundleCommand {
         @Override
         public final Integer call() throws IOException {
             try (BundleFile bundle = BundleFile.open(file)) {
-                Path known = signers == null ? DataFolder.defaultPath().resolve("trusted-signers") : signers;
+                Path known = signers == null ? DataFolder.defaultPath().resolve(Signer.TRUSTED) : signers;
                 Signer signer = bundle.signerOf(Signer.read(known));
                 BundleContents contents =
                         bundle.contents(bundle.isEncrypted() ? bundle.key(password.read(bundle.toString())) : null);

@@ -3,11 +3,11 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
+import dev.stardust.vm.bundle.Signer;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,13 +15,13 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 /** A node of its own for VMs that run without a cluster: it ends with them or with the command, and nothing of it stays. */
 final class PassingNode {
     private static final int START_MS = 120_000;
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long REST_NS = TimeUnit.SECONDS.toNanos(5);
-    private static final String SIGNERS = "trusted-signers";
 
     private final PrintWriter err;
     private final LocalCluster cluster;
@@ -32,15 +32,8 @@ final class PassingNode {
         this.err = err;
         // Disks do not belong into /tmp, which may be memory.
         Path temporary = Path.of(System.getenv().getOrDefault("TMPDIR", "/var/tmp"));
-        cluster = new LocalCluster(Files.createTempDirectory(temporary, "stardust-"));
-        node = cluster.add("alone", "127.0.0.1", LocalCluster.freePortBase(1), PassingNode::withAllMemory);
-    }
-
-    private static List<String> withAllMemory(List<String> command) {
-        List<String> words = new ArrayList<>(command);
-        int limit = words.indexOf("--memory-mib");
-        words.subList(limit, limit + 2).clear();
-        return words;
+        cluster = new LocalCluster(Files.createTempDirectory(temporary, "stardust-"), List.of());
+        node = cluster.add("alone", "127.0.0.1", LocalCluster.freePortBase(1), UnaryOperator.identity());
     }
 
     /** Has VMs started on it, and waits until all are removed. */
@@ -65,9 +58,9 @@ final class PassingNode {
     }
 
     private ApiClient begin() throws IOException {
-        Path signers = DataFolder.defaultPath().resolve(SIGNERS);
+        Path signers = DataFolder.defaultPath().resolve(Signer.TRUSTED);
         if (Files.exists(signers)) {
-            Files.copy(signers, Files.createDirectories(node.data()).resolve(SIGNERS));
+            Files.copy(signers, Files.createDirectories(node.data()).resolve(Signer.TRUSTED));
         }
         Process process = cluster.start(node);
         ApiClient client = cluster.client(node);

@@ -57,7 +57,7 @@ final class SnapshotCommand {
                 names = "--type",
                 paramLabel = "TYPE",
                 description =
-                        "incremental (default): below the one before it; full: begins a new tree; disk: without memory")
+                        "incremental (default): below the one before it; full: begins a new tree; disk, memory, device: that alone")
         private String type;
 
         @Option(
@@ -109,6 +109,13 @@ final class SnapshotCommand {
             table.print(out);
         }
 
+        private static String memory(Snapshot snapshot) {
+            if (snapshot.memoryMib() == 0) {
+                return snapshot.part() == null ? "disks alone" : "devices alone";
+            }
+            return snapshot.memoryMib() + (snapshot.part() == null ? " MiB" : " MiB alone");
+        }
+
         /** A line of descent that does not branch is one column. */
         private static void addBelow(
                 String parent, String indent, Map<String, List<Snapshot>> children, TextTable table) {
@@ -121,7 +128,7 @@ final class SnapshotCommand {
                         indent + (!branches ? "" : last ? "`- " : "|- ") + each.name(),
                         each.vm(),
                         time(each.made()),
-                        each.memoryMib() == 0 ? "disks alone" : each.memoryMib() + " MiB",
+                        memory(each),
                         Units.bytes(each.ownBytes()),
                         each.message());
                 addBelow(each.name(), at, children, table);
@@ -186,7 +193,10 @@ final class SnapshotCommand {
 
         @Override
         void show(PrintWriter out, Restored done) {
-            out.println(done.vm() + " is as it was at " + done.snapshot() + kept(done));
+            String now = done.booted() == null
+                    ? " is as it was at " + done.snapshot()
+                    : " boots from its disks, not from " + done.snapshot() + ": " + done.booted();
+            out.println(done.vm() + now + kept(done));
         }
     }
 

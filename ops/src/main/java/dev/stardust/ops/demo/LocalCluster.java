@@ -38,6 +38,7 @@ public final class LocalCluster implements AutoCloseable {
     private final Path folder;
     private final Path tokenFile;
     private final String token;
+    private final List<String> options;
     private final List<Member> members = new ArrayList<>();
 
     /**
@@ -68,6 +69,13 @@ public final class LocalCluster implements AutoCloseable {
 
     /** A cluster whose nodes will live below {@code folder}, which must exist. */
     public LocalCluster(Path folder) throws IOException {
+        // These hosts and their emulated guests share a few processors: a pause may take longer than elsewhere.
+        this(folder, List.of("--memory-mib", "4096", "--downtime-limit-ms", "8000"));
+    }
+
+    /** The same with other options for its nodes. */
+    public LocalCluster(Path folder, List<String> options) throws IOException {
+        this.options = List.copyOf(options);
         this.folder = folder.toRealPath();
         this.tokenFile = this.folder.resolve("token");
         this.token = TokenFile.loadOrCreate(tokenFile);
@@ -113,7 +121,7 @@ public final class LocalCluster implements AutoCloseable {
     /** Starts a node's process; its output goes to {@code node.log} in its data folder. */
     public Process start(Member member) throws IOException {
         Files.createDirectories(member.data());
-        ProcessBuilder node = NodeProcess.builder(List.of(
+        List<String> words = new ArrayList<>(List.of(
                 "--data",
                 member.data().toString(),
                 "--name",
@@ -122,14 +130,11 @@ public final class LocalCluster implements AutoCloseable {
                 member.address(),
                 "--port-base",
                 Integer.toString(member.portBase()),
-                "--memory-mib",
-                "4096",
-                // These hosts and their emulated guests share a few processors: a pause may take longer than elsewhere.
-                "--downtime-limit-ms",
-                "8000",
                 "--token-file",
                 tokenFile.toString(),
                 "--insecure"));
+        words.addAll(options);
+        ProcessBuilder node = NodeProcess.builder(words);
         List<String> command = new ArrayList<>(member.wrap().apply(node.command()));
         // A session of its own, as a service has: the kernel shares the processors out by sessions, and each worker is
         // one.

@@ -127,9 +127,22 @@ public final class Rehearsal {
             stardust("migrate", vm, "--to", "node-1");
             works(vm, first);
         }
+        states();
         stardust("stop", "a");
         stardust("rm", "a");
         stardust("rm", "--force", "b");
+    }
+
+    private void states() {
+        String file = cluster.folder().resolve("a.smolmachine").toString();
+        stardust("snapshot", "create", "a");
+        stardust("snapshot", "ls");
+        stardust("pack", "a-1", "-o", file);
+        stardust("run", file, "--name", "c", "--host", "node-2");
+        stardust("clone", "a-1", "--name", "d", "--host", "node-1");
+        stardust("rm", "--force", "c", "d");
+        // The test guest has no agent, but the way to that answer is most of what a command takes.
+        Main.run(toFirst("exec", "a", "true"));
     }
 
     private static void works(String vm, Member host) {
@@ -140,13 +153,20 @@ public final class Rehearsal {
     }
 
     private void stardust(String... words) {
+        here(toFirst(words));
+    }
+
+    private String[] toFirst(String... words) {
         List<String> args = new ArrayList<>(List.of(words));
-        args.addAll(List.of(
-                "--node",
-                first.address() + ":" + first.portBase(),
-                "--token-file",
-                cluster.tokenFile().toString()));
-        here(args.toArray(String[]::new));
+        // What follows a guest's command is that one's.
+        args.addAll(
+                words[0].equals("exec") ? 1 : words.length,
+                List.of(
+                        "--node",
+                        first.address() + ":" + first.portBase(),
+                        "--token-file",
+                        cluster.tokenFile().toString()));
+        return args.toArray(String[]::new);
     }
 
     /** Runs a command that needs no node. */

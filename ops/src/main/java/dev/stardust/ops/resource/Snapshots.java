@@ -1,6 +1,7 @@
 package dev.stardust.ops.resource;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /** VMs as they were at one moment, to go back to or to start others from. */
@@ -50,6 +51,7 @@ public final class Snapshots {
      * @param memoryMib 0 for the disks alone of a VM at rest
      * @param ownBytes what the cluster had not before
      * @param pausedUs how long the guest stood still for it
+     * @param part memory or device if it holds that alone, else missing
      */
     public record Snapshot(
             String name,
@@ -59,17 +61,41 @@ public final class Snapshots {
             String parent,
             int memoryMib,
             long ownBytes,
-            long pausedUs) {}
+            long pausedUs,
+            String part) {
+        /** One with disks. */
+        public Snapshot(
+                String name,
+                String vm,
+                String made,
+                String message,
+                String parent,
+                int memoryMib,
+                long ownBytes,
+                long pausedUs) {
+            this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, null);
+        }
+    }
 
-    /** A snapshot and its VM. */
-    public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of) {}
+    /**
+     * A snapshot and its VM.
+     *
+     * @param state id of the state of its processors and devices, or missing
+     * @param devices of types memory and device: what the devices told of themselves
+     */
+    public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of, String state, JsonNode devices) {
+        /** Without these. */
+        public Inspected(Snapshot snapshot, Vms.Made of) {
+            this(snapshot, of, null, null);
+        }
+    }
 
     /**
      * A snapshot to be made.
      *
      * @param name its name; missing for the VM's with a number
      * @param quiesce whether the guest writes all to its disks first, and none of its programs writes meanwhile
-     * @param type incremental, also if missing; full, which has no parent; or disk, which leaves the memory out
+     * @param type incremental, also if missing; full, which has no parent; disk, memory or device for that part alone
      * @param level of zstd for what is new to the cluster; missing for its host's own
      */
     public record Create(String name, String message, boolean quiesce, String type, Integer level) {}
@@ -93,8 +119,14 @@ public final class Snapshots {
      *
      * @param snapshot where to; missing for how it was made
      * @param kept the snapshot of how it was before, or missing
+     * @param booted why it has booted from its disks as they were instead, or missing
      */
-    public record Restored(String vm, String snapshot, String kept) {}
+    public record Restored(String vm, String snapshot, String kept, String booted) {
+        /** One that is as it was then. */
+        public Restored(String vm, String snapshot, String kept) {
+            this(vm, snapshot, kept, null);
+        }
+    }
 
     /**
      * VMs to be made.

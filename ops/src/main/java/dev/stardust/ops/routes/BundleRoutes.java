@@ -22,6 +22,7 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleIntake;
 import dev.stardust.vm.bundle.BundleKey;
 import dev.stardust.vm.bundle.ChunkBatch;
 import dev.stardust.vm.bundle.PackedVm;
@@ -46,9 +47,9 @@ import java.util.function.Supplier;
 /** VMs on their way into files and out of them. Who asks writes the files: keys to sign with and passwords never come here. */
 final class BundleRoutes {
     private static final int MOST_DOWNLOADS = 4;
-    private static final String SIGNERS = "trusted-signers";
 
     private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
+    private final BundleIntake intake = new BundleIntake();
     private final Settings settings;
     private final UploadFolder uploads;
     private final Supplier<Member> node;
@@ -81,7 +82,8 @@ final class BundleRoutes {
                                 + ": see 'stardust ps' and 'stardust snapshot ls'");
             }
             if (snapshot != null) {
-                return CompletableFuture.completedStage(contents(request, snapshot.spec(), snapshot.made()));
+                return CompletableFuture.completedStage(
+                        contents(request, snapshot.whole(request.of()), snapshot.made()));
             }
             ResolvedSpec now = picture.vms().get(request.of()).spec();
             PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
@@ -161,7 +163,7 @@ final class BundleRoutes {
     }
 
     private List<Signer> signers() throws IOException {
-        return Signer.read(settings.data().resolve(SIGNERS));
+        return Signer.read(settings.data().resolve(Signer.TRUSTED));
     }
 
     private static BundleContents contents(BundleFile file, String key) throws IOException {
@@ -251,7 +253,7 @@ final class BundleRoutes {
                         room.accept(picture, packed.vm().name());
                         PackedVm vm =
                                 withSecrets(goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
-                        contents.copy(vm, member.chunks().tier(), job::progress);
+                        intake.take(file.root(), contents, vm, member.chunks().tier(), job::progress);
                         return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
                     }
                 }));
@@ -268,7 +270,7 @@ final class BundleRoutes {
                     file + (file.isSigned() ? " is signed by " + file.signer() + ", whom" : " is not signed, and")
                             + " host " + settings.name() + (file.isSigned() ? " does not trust" : " takes no such file")
                             + ": if you trust who made it, have its line stardust-public-key in "
-                            + settings.data().resolve(SIGNERS));
+                            + settings.data().resolve(Signer.TRUSTED));
         }
     }
 

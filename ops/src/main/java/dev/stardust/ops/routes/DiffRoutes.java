@@ -17,8 +17,8 @@ import dev.stardust.ops.resource.Snapshots.Diff;
 import dev.stardust.ops.resource.Snapshots.FileDiff;
 import dev.stardust.ops.resource.Snapshots.PartDiff;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.image.DiskContents;
 import dev.stardust.vm.spec.Keeping;
 import java.io.IOException;
@@ -58,16 +58,24 @@ final class DiffRoutes {
     private CompletionStage<Diff> diff(String snapshot, String other) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
-            ResolvedSpec before = SnapshotDesk.find(picture, snapshot).spec();
-            CompletionStage<ResolvedSpec> later = other != null
-                    ? CompletableFuture.completedStage(
-                            SnapshotDesk.find(picture, other).spec())
+            SnapshotEntry before = SnapshotDesk.find(picture, snapshot);
+            CompletionStage<Map<String, String>> later = other != null
+                    ? CompletableFuture.completedStage(held(SnapshotDesk.find(picture, other)))
                     : member.snapshots()
-                            .keep(picture, before.name(), new Keeping(before.linux() != null, true, 0))
-                            .thenApply(BaseSaver.Saved::spec);
-            return later.thenCompose(after ->
-                    oneAtATime.run(() -> member.withFiles(() -> compare(manifests(before), manifests(after)))));
+                            .keep(
+                                    picture,
+                                    before.spec().name(),
+                                    new Keeping(before.spec().linux() != null, true, 0))
+                            .thenApply(now -> manifests(now.spec()));
+            return later.thenCompose(
+                    after -> oneAtATime.run(() -> member.withFiles(() -> compare(held(before), after))));
         });
+    }
+
+    private static Map<String, String> held(SnapshotEntry snapshot) {
+        Map<String, String> parts = manifests(snapshot.spec());
+        parts.keySet().removeIf(name -> snapshot.part() != null && !name.equals(MEMORY));
+        return parts;
     }
 
     /** By what users call the parts; volumes by their folders, which are the same in a VM's copies. */

@@ -89,7 +89,7 @@ final class ImageRoutes {
     }
 
     static ImageEntry find(Picture picture, String name) {
-        return picture.find(Kind.IMAGES, name).orElseThrow(() -> picture.missing(Kind.IMAGES, "image", name));
+        return picture.require(Kind.IMAGES, "image", name);
     }
 
     /** The other names of the same disk. */
@@ -133,7 +133,7 @@ final class ImageRoutes {
     static <T> CompletionStage<Named> forget(
             Member member, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
         return member.catalog().change("removing " + what + " " + name, picture -> {
-            T there = picture.find(kind, name).orElseThrow(() -> picture.missing(kind, what, name));
+            T there = picture.require(kind, what, name);
             List<Op> ops = new ArrayList<>(with.apply(picture, there));
             ops.add(kind.delete(name));
             return new Change<>(List.of(picture.unchanged(kind, name)), ops, new Named(name));

@@ -24,7 +24,7 @@ public final class MemberRoutes {
         vms.addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
         deployments.addTo(routes);
-        new SnapshotRoutes(node, deployments).addTo(routes);
+        new SnapshotRoutes(node, vms, deployments).addTo(routes);
         new DiffRoutes(settings, node).addTo(routes);
         new VolumeContentRoutes(settings, uploads, node).addTo(routes);
         new BundleRoutes(settings, uploads, node, deployments).addTo(routes);

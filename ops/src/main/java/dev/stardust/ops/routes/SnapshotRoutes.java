@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Snapshots;
@@ -18,12 +19,14 @@ import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -38,9 +41,11 @@ final class SnapshotRoutes {
     private static final int MOST_CLONES = 1_000;
 
     private final Supplier<Member> node;
+    private final VmRoutes vms;
     private final DeploymentRoutes deployments;
 
-    SnapshotRoutes(Supplier<Member> node, DeploymentRoutes deployments) {
+    SnapshotRoutes(Supplier<Member> node, VmRoutes vms, DeploymentRoutes deployments) {
+        this.vms = vms;
         this.node = node;
         this.deployments = deployments;
     }
@@ -68,7 +73,11 @@ final class SnapshotRoutes {
     private CompletionStage<Inspected> inspect(String name) {
         return node.get().catalog().shown().thenApply(picture -> {
             SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
-            return new Inspected(describe(name, snapshot), VmRoutes.made(picture, snapshot.spec(), null));
+            return new Inspected(
+                    describe(name, snapshot),
+                    VmRoutes.made(picture, snapshot.spec(), null),
+                    snapshot.spec().state(),
+                    snapshot.part() == null ? null : snapshot.part().devices());
         });
     }
 
@@ -81,7 +90,8 @@ final class SnapshotRoutes {
                 entry.parent(),
                 entry.ran() ? entry.spec().memoryMib() : 0,
                 entry.ownBytes(),
-                entry.pausedUs());
+                entry.pausedUs(),
+                entry.part() == null ? null : entry.part().type());
     }
 
     private CompletionStage<Snapshot> create(String vm, Create request) {
@@ -93,21 +103,30 @@ final class SnapshotRoutes {
                     ErrorCode.USAGE, "the message has more than " + LONGEST_MESSAGE + " characters: shorten it");
         }
         String type = request.type() == null ? "incremental" : request.type();
-        if (!Set.of("incremental", "full", "disk").contains(type)) {
+        boolean partial = type.equals(Part.MEMORY) || type.equals(Part.DEVICE);
+        if (!partial && !Set.of("incremental", "full", "disk").contains(type)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "a snapshot's type is incremental, full or disk, not '" + Names.printable(type) + "'");
+                    "a snapshot's type is incremental, full, disk, memory or device, not '" + Names.printable(type)
+                            + "'");
         }
         if (request.level() != null && (request.level() < 1 || request.level() > Keeping.HIGHEST_LEVEL)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "the level is from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
         }
-        Keeping how =
-                new Keeping(request.quiesce(), type.equals("disk"), Objects.requireNonNullElse(request.level(), 0));
-        return node.get()
-                .snapshots()
-                .create(vm, how, new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false))
+        boolean devices = type.equals(Part.DEVICE);
+        Keeping how = new Keeping(
+                request.quiesce(),
+                devices || type.equals("disk"),
+                Objects.requireNonNullElse(request.level(), 0),
+                devices ? true : null);
+        CompletionStage<Part> part = partial
+                ? vms.devices(vm).thenApply(told -> new Part(type, Api.JSON.valueToTree(told)))
+                : CompletableFuture.completedStage(null);
+        return part.thenApply(alone ->
+                        new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false, alone))
+                .thenCompose(label -> node.get().snapshots().create(vm, how, label))
                 .thenApply(made -> describe(made.getKey(), made.getValue()));
     }
 
@@ -123,30 +142,36 @@ final class SnapshotRoutes {
                                 + snapshot.spec().name() + ": 'stardust run --name NAME --from " + request.snapshot()
                                 + "' starts another VM from it");
             }
-            return goBack(
-                    vm,
-                    request.snapshot(),
-                    request.forget(),
-                    entry -> entry.back(snapshot.back(request.snapshot()), request.snapshot()),
-                    job);
+            String name = request.snapshot();
+            return keepPresent(vm, name, request.forget())
+                    .thenCompose(kept -> unfit(picture, snapshot).thenCompose(why -> {
+                        CompletionStage<?> started = why.isPresent()
+                                ? vms.reboot(vm)
+                                : makeAnew(vm, entry -> entry.back(snapshot.back(name), name), job);
+                        return started.thenApply(done -> new Restored(vm, name, kept, why.orElse(null)));
+                    }));
         });
     }
 
-    private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
-        return goBack(vm, null, request.forget(), VmEntry::asMade, job);
+    /** Why its VM cannot go on from a snapshot that has no disks. */
+    private CompletionStage<Optional<String>> unfit(Picture picture, SnapshotEntry snapshot) {
+        return snapshot.part() == null
+                ? CompletableFuture.completedStage(Optional.empty())
+                : node.get()
+                        .snapshots()
+                        .keep(picture, snapshot.spec().name(), new Keeping(false, true, 0))
+                        .thenApply(now -> snapshot.unfitFor(now.spec()));
     }
 
-    /**
-     * Has a VM made anew.
-     *
-     * @param snapshot where it goes back to, or null for how it was made
-     * @param then what it is to be
-     */
-    private CompletionStage<Restored> goBack(
-            String vm, String snapshot, boolean forget, UnaryOperator<VmEntry> then, Job job) {
-        Member member = node.get();
-        String where = snapshot == null ? "how it was made" : snapshot;
-        return member.catalog().current().thenCompose(picture -> {
+    private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
+        return keepPresent(vm, "how it was made", request.forget())
+                .thenCompose(
+                        kept -> makeAnew(vm, VmEntry::asMade, job).thenApply(done -> new Restored(vm, null, kept)));
+    }
+
+    /** Refuses a VM that cannot go back; gives the name of the snapshot of how it is, or null. */
+    private CompletionStage<String> keepPresent(String vm, String where, boolean forget) {
+        return node.get().catalog().current().thenCompose(picture -> {
             picture.requireAlive(vm);
             requireNewNodes(picture);
             if (picture.vms().get(vm).passing() != null) {
@@ -154,18 +179,17 @@ final class SnapshotRoutes {
                         ErrorCode.REFUSED,
                         "VM " + vm + " is removed once it ends (--rm), which it has to on the way back: start another");
             }
-            CompletionStage<String> kept = forget
+            return forget
                     ? CompletableFuture.completedStage(null)
                     : create(vm, new Create(null, "before it went back to " + where, false, null, null))
                             .thenApply(Snapshot::name);
-            return kept.thenCompose(before -> member.catalog()
-                    .current()
-                    .thenCompose(now -> {
-                        now.placed(vm);
-                        VmEntry entry = then.apply(now.vms().get(vm));
-                        return deployments.start(now, List.of(entry), DeployOptions.back(vm), job);
-                    })
-                    .thenApply(done -> new Restored(vm, snapshot, before)));
+        });
+    }
+
+    private CompletionStage<Plan> makeAnew(String vm, UnaryOperator<VmEntry> then, Job job) {
+        return node.get().catalog().current().thenCompose(now -> {
+            now.placed(vm);
+            return deployments.start(now, List.of(then.apply(now.vms().get(vm))), DeployOptions.back(vm), job);
         });
     }
 

@@ -212,7 +212,7 @@ final class VmRoutes {
         };
     }
 
-    private CompletionStage<Device[]> devices(String vm) {
+    CompletionStage<Device[]> devices(String vm) {
         return node.get()
                 .<DeviceReports>askHostOf(
                         vm, QUICK, "looking at the devices of " + vm, told -> new GuestRequest.LookAtDevices(vm, told))
@@ -268,6 +268,11 @@ final class VmRoutes {
                     reply.orThrow();
                     return new Named(vm);
                 });
+    }
+
+    /** Ends it at once, and starts it from its disks. */
+    CompletionStage<Named> reboot(String vm) {
+        return act(vm, HostActor.Verb.STOP).thenCompose(stopped -> act(vm, HostActor.Verb.START));
     }
 
     private CompletionStage<Named> remove(String vm, boolean force) {

@@ -78,7 +78,7 @@ final class VolumeRoutes {
     }
 
     static VolumeEntry find(Picture picture, String name) {
-        return picture.find(Kind.VOLUMES, name).orElseThrow(() -> picture.missing(Kind.VOLUMES, "volume", name));
+        return picture.require(Kind.VOLUMES, "volume", name);
     }
 
     static boolean isSnapshot(String name) {

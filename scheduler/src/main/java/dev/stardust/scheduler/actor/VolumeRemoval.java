@@ -51,8 +51,7 @@ public final class VolumeRemoval {
     }
 
     private static VolumeEntry requireUnused(Picture picture, String name) {
-        VolumeEntry volume =
-                picture.find(Kind.VOLUMES, name).orElseThrow(() -> picture.missing(Kind.VOLUMES, "volume", name));
+        VolumeEntry volume = picture.require(Kind.VOLUMES, "volume", name);
         List<String> users = picture.usersOf(name);
         if (!users.isEmpty()) {
             throw new ClusterException(

@@ -50,8 +50,14 @@ public final class SnapshotDesk {
      * @param name null for its VM's with a number
      * @param first whether it begins a tree, whatever came before it
      * @param scheduled whether its VM's policy may remove it
+     * @param part what it holds alone, or null
      */
-    public record Label(String name, String message, boolean first, boolean scheduled) {}
+    public record Label(String name, String message, boolean first, boolean scheduled, SnapshotEntry.Part part) {
+        /** Of one with disks. */
+        public Label(String name, String message, boolean first, boolean scheduled) {
+            this(name, message, first, scheduled, null);
+        }
+    }
 
     /** The snapshot of that name; fails with NOT_FOUND. */
     public static SnapshotEntry find(Picture picture, String name) {
@@ -60,7 +66,7 @@ public final class SnapshotDesk {
                     ErrorCode.USAGE,
                     name + " is a snapshot of a volume, and this takes one of a VM: see 'stardust volume --help'");
         }
-        return picture.find(Kind.SNAPSHOTS, name).orElseThrow(() -> picture.missing(Kind.SNAPSHOTS, "snapshot", name));
+        return picture.require(Kind.SNAPSHOTS, "snapshot", name);
     }
 
     /** No two saved moments have the same name. */
@@ -143,6 +149,12 @@ public final class SnapshotDesk {
     }
 
     private CompletionStage<Map.Entry<String, SnapshotEntry>> enter(String vm, Label label, BaseSaver.Saved saved) {
+        if (label.part() != null && saved.spec().state() == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + vm + " does not run, or on a host with an older Stardust: leave --type "
+                            + label.part().type() + " out");
+        }
         return catalog.change("naming a snapshot of VM " + vm, picture -> {
             String name = label.name() == null ? next(picture, vm) : label.name();
             requireNew(picture, name);
@@ -155,7 +167,8 @@ public final class SnapshotDesk {
                     before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
                     saved.storedBytes(),
                     saved.pausedUs(),
-                    label.scheduled() ? true : null);
+                    label.scheduled() ? true : null,
+                    label.part());
             List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
             if (now != null) {
                 then.add(Kind.VMS.put(vm, now.at(name)));

@@ -18,6 +18,7 @@ import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
 import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.Libc;
@@ -35,7 +36,6 @@ import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerCodec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -117,7 +117,9 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 moment.ready().toCompletableFuture(),
                                 System.nanoTime() + WAIT.toNanos()))
                 .thenCompose(seen -> FrozenDisks.prepare(machine))
-                .thenCompose(prepared -> copied(vm, machine, moment, how));
+                // QEMU syncs its disks when it is paused: little is to be left for that.
+                .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
+                .thenCompose(flushed -> copied(vm, machine, moment, how));
         CompletionStage<Saved> saved = kept.thenCompose(
                         k -> k.layers() == null ? CompletableFuture.completedStage(k) : flushed(machine, k))
                 .thenApplyAsync(k -> store(vm, k, how), blocking);
@@ -250,36 +252,14 @@ public final class ChunkBaseSaver implements BaseSaver {
     /** The guest stands still no longer than its worker needs to write its pages out. */
     private CompletionStage<Kept> export(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         Path folder = folder(vm.name());
-        String segments = data.resolve("segments").toString(); // For a worker of an older version.
-        long began = System.nanoTime();
-        return machine.pause()
-                .thenCompose(paused -> machine.saveState())
-                .thenCompose(state -> machine.request(
-                                BaseExport.OP,
-                                Map.of(
-                                        "folder",
-                                        folder.toString(),
-                                        "segments",
-                                        segments,
-                                        BaseExport.DISKS_ALONE,
-                                        how.disksAlone()),
-                                exportTimeout(vm))
-                        .thenApply(done -> new Kept(
-                                folder,
-                                state,
-                                WorkerCodec.fromTree(done, BaseExport.Reply.class)
-                                        .layers(),
-                                0)))
-                .handle((kept, failure) -> machine.resume()
-                        .thenApply(runs -> TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - began))
-                        .thenCompose(pausedUs -> moment.goesOn().get().thenApply(told -> pausedUs))
-                        .thenApply(pausedUs -> {
-                            if (failure != null) {
-                                throw new IllegalStateException(
-                                        "the VM could not be written out: " + failure.getMessage(), failure);
-                            }
-                            return new Kept(kept.folder(), kept.state(), kept.layers(), pausedUs);
-                        }))
+        return Pauses.take(machine, folder, data.resolve("segments"), how.disksAlone(), exportTimeout(vm))
+                .handle((taken, failure) -> moment.goesOn().get().thenApply(told -> {
+                    if (failure != null) {
+                        throw new IllegalStateException(
+                                "the VM could not be written out: " + Causes.text(failure), failure);
+                    }
+                    return new Kept(folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
+                }))
                 .thenCompose(stage -> stage);
     }
 
@@ -416,7 +396,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                 ? null
                 : ManifestStore.write(memory(kept, vm.spec().memoryMib(), sink), sink)
                         .hex();
-        String state = how.disksAlone() ? null : state(kept, vm, sink);
+        String state = how.disksAlone() && how.devices() == null ? null : state(kept, vm, sink);
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.spec().disks().size(); i++) {
             ResolvedSpec.Disk disk = vm.spec().disks().get(i);

@@ -45,11 +45,8 @@ final class GuestAgents {
     /** Until somebody who looks on says how large it is. */
     private static final GuestCommand.TerminalSize TERMINAL = new GuestCommand.TerminalSize(80, 24);
 
-    /** A guest that nobody lets go on does so by itself after this time. */
-    private static final int QUIET_S = 20;
-
     private static final int SEED_BYTES = 64;
-    private static final int MACHINE_ID_DIGITS = 32;
+    private static final int IDENTITY_DIGITS = 32;
 
     /** Gets what happens to guests. Called on the thread of this; must not wait. */
     interface Listener {
@@ -216,17 +213,6 @@ final class GuestAgents {
                 .thenCompose(asked -> asked);
     }
 
-    /** A moment at which all that the guest of a VM has written is on its disks, and none of its programs writes. */
-    BaseSaver.Moment quiet(String vm) {
-        CompletionStage<GuestAgent> agent = agent(vm, false, TimeUnit.SECONDS.toMillis(QUIET_S));
-        return new BaseSaver.Moment(
-                null,
-                agent,
-                () -> agent.thenCompose(there -> there.freeze(QUIET_S)),
-                () -> agent.thenCompose(GuestAgent::thaw),
-                () -> {});
-    }
-
     /** What the agent in a guest measures, by name with the unit last; fails when none answers there. */
     CompletionStage<SortedMap<String, Long>> metrics(String vm) {
         return connected(vm).thenCompose(GuestAgent::metrics);
@@ -345,7 +331,7 @@ final class GuestAgents {
         new SecureRandom().nextBytes(seed);
         CompletionStage<Void> told = guest.spec.itself() == null
                 ? guest.agent.newIdentity(
-                        Blake3.hash(who).hex().substring(0, MACHINE_ID_DIGITS), guest.spec.hostName(), seed)
+                        Blake3.hash(who).hex().substring(0, IDENTITY_DIGITS), guest.spec.hostName(), seed)
                 : guest.agent.stir(seed);
         GuestNetwork network = guest.network;
         if (guest.spec.itself() == null && !network.macs().isEmpty()) {

@@ -33,11 +33,6 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private static final long BYTES_PER_MIB = 1 << 20;
 
-    /** The line that tells that a guest may be kept, if no other does. */
-    private static final String READY = "ready";
-
-    private static final long AGENT_MS = 120_000;
-
     /** So many VMs fit a message, whatever is said of them. */
     private static final int MOST_DESCRIBED = 100;
 
@@ -408,24 +403,14 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         }
         CompletionStage<BaseSaver.Saved> saved = machine.isEmpty()
                 ? bases.saveDisks(kept.record(), m.how())
-                : bases.save(kept.record(), machine.get(), moment(m, kept.record()), m.how());
+                : bases.save(
+                        kept.record(),
+                        machine.get(),
+                        Moments.of(m, kept.record().spec(), guests.agents()),
+                        m.how());
         saved.whenComplete((done, failure) ->
                 m.replyTo().tell(failure == null ? done : BaseSaver.Saved.failed(Causes.text(failure))));
         return this;
-    }
-
-    private BaseSaver.Moment moment(SaveBase m, VmRecord vm) {
-        if (m.how().quiesce()) {
-            return guests.agents().quiet(m.vm());
-        }
-        if (m.when().isEmpty()) {
-            return BaseSaver.Moment.now(() -> {});
-        }
-        // A guest with an agent is ready when that answers, unless another line is asked for.
-        CompletionStage<?> ready = vm.spec().linux() != null && m.when().equals(READY)
-                ? guests.agents().agent(m.vm(), false, AGENT_MS)
-                : new CompletableFuture<>();
-        return BaseSaver.Moment.of(m.when(), ready);
     }
 
     private Behavior<Command> onTakeUp(TakeUp m) {

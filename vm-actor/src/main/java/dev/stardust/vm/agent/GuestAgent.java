@@ -34,6 +34,8 @@ public final class GuestAgent implements AutoCloseable {
     private static final int MOUNT_VOLUME = 10;
     private static final int SET_UP = 11;
     private static final int NEW_NETWORK = 12;
+    private static final int HOLD = 13;
+    private static final int RELEASE = 14;
 
     private static final int MAX_METRICS = 256;
 
@@ -247,16 +249,26 @@ public final class GuestAgent implements AutoCloseable {
         return done(THAW, new AgentFields());
     }
 
+    /** Has the guest's programs wait until they are released or its clock is set, 20 s of its running at most. */
+    public CompletionStage<Void> hold() {
+        return done(HOLD, new AgentFields());
+    }
+
+    /** Lets them go on. */
+    public CompletionStage<Void> release() {
+        return done(RELEASE, new AgentFields());
+    }
+
     /**
-     * Makes a clone somebody of its own: its random numbers stirred, new SSH host keys. Nothing happens to a
-     * guest that was given this machine id last.
+     * Makes a clone somebody of its own: its random numbers stirred, a new machine id and SSH host keys. Nothing happens to a
+     * guest that was given this identity last.
      *
-     * @param machineId 32 digits, 0 to 9 and a to f
+     * @param identity 32 digits, 0 to 9 and a to f
      * @param hostName its name, or null to keep it
      * @param seed random bytes, at most 4096
      */
-    public CompletionStage<Void> newIdentity(String machineId, String hostName, byte[] seed) {
-        AgentFields fields = new AgentFields().add(AgentFields.VALUE, machineId).add(AgentFields.BYTES, seed);
+    public CompletionStage<Void> newIdentity(String identity, String hostName, byte[] seed) {
+        AgentFields fields = new AgentFields().add(AgentFields.VALUE, identity).add(AgentFields.BYTES, seed);
         if (hostName != null) {
             fields.add(AgentFields.NAME, hostName);
         }

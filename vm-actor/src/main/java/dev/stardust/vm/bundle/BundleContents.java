@@ -9,11 +9,13 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 
@@ -120,7 +122,24 @@ public final class BundleContents implements ChunkSource {
 
     /** Puts what a VM is made of somewhere, which may be less than its own. */
     public void copy(PackedVm wanted, ChunkSink sink, Progress progress) throws IOException {
-        Set<ChunkId> needed = needed(wanted);
+        copy(needed(wanted), sink, progress);
+    }
+
+    /**
+     * The same, but what is there is not read again. Only for a bundle of which all that was read once: else its maker would have any
+     * chunk by naming it.
+     */
+    void copyMissing(PackedVm wanted, ChunkTier tier, Progress progress) throws IOException {
+        Set<ChunkId> missing = new LinkedHashSet<>();
+        for (ChunkId id : needed(wanted)) {
+            if (!tier.has(id)) {
+                missing.add(id);
+            }
+        }
+        copy(missing, tier, progress);
+    }
+
+    private void copy(Set<ChunkId> needed, ChunkSink sink, Progress progress) throws IOException {
         long total = needed.stream().mapToLong(id -> rawLength(numbers.get(id))).sum();
         long done = 0;
         for (ChunkId id : needed) {

@@ -25,6 +25,9 @@ import java.util.regex.Pattern;
  * @param name what people call them
  */
 public record Signer(String key, String name) {
+    /** The file in a node's data folder with those whom it trusts. */
+    public static final String TRUSTED = "trusted-signers";
+
     static final String ALGORITHM = "Ed25519";
     private static final Pattern LINE =
             Pattern.compile("stardust-public-key ([A-Za-z0-9+/]{43}=) ([A-Za-z0-9._@+-]{1,64})");

@@ -122,6 +122,11 @@ public final class Picture {
         return Optional.ofNullable(all(kind).get(name));
     }
 
+    /** The one of that name; fails as {@link #missing}. */
+    public <T> T require(Kind<T> kind, String what, String name) {
+        return find(kind, name).orElseThrow(() -> missing(kind, what, name));
+    }
+
     /** That there is none of that kind and name. */
     public ClusterException missing(Kind<?> kind, String what, String name) {
         return new ClusterException(

@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.device.DeviceKinds;
@@ -10,6 +11,8 @@ import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The value of the registry key {@code snapshots/NAME}: a VM as it was at one moment. Its content never changes once it is made.
@@ -21,6 +24,7 @@ import java.util.Objects;
  * @param ownBytes what the chunk store had not before
  * @param pausedUs how long the guest stood still for it
  * @param scheduled true if its VM's policy made it, and may remove it; else null
+ * @param part what it holds alone, or null; the ids of its disks then only tell how these were
  */
 public record SnapshotEntry(
         ResolvedSpec spec,
@@ -29,7 +33,31 @@ public record SnapshotEntry(
         String parent,
         long ownBytes,
         long pausedUs,
-        Boolean scheduled) {
+        Boolean scheduled,
+        Part part) {
+    /**
+     * A part of a VM.
+     *
+     * @param type {@link #MEMORY}, with processors and devices, or {@link #DEVICE}
+     * @param devices what these told of themselves
+     */
+    public record Part(String type, JsonNode devices) {
+        public static final String MEMORY = "memory";
+        public static final String DEVICE = "device";
+    }
+
+    /** One with its disks. */
+    public SnapshotEntry(
+            ResolvedSpec spec,
+            String made,
+            String message,
+            String parent,
+            long ownBytes,
+            long pausedUs,
+            Boolean scheduled) {
+        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, null);
+    }
+
     /** One that somebody asked for. */
     public SnapshotEntry(ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs) {
         this(spec, made, message, parent, ownBytes, pausedUs, null);
@@ -42,7 +70,35 @@ public record SnapshotEntry(
 
     /** The same, with another parent. */
     public SnapshotEntry after(String other) {
-        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled);
+        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part);
+    }
+
+    /** Its VM, for what needs the disks; REFUSED if it has none. */
+    public ResolvedSpec whole(String snapshot) {
+        if (part != null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "snapshot " + snapshot + " is of type " + part.type() + " and has no disks, so it serves VM "
+                            + spec.name() + " alone: make one without --type");
+        }
+        return spec;
+    }
+
+    /** What keeps a VM that was just saved as {@code now} from going on from this part of it. */
+    public Optional<String> unfitFor(ResolvedSpec now) {
+        if (!ran()) {
+            return Optional.of("devices cannot go on without the memory of their moment");
+        }
+        return contents(spec).equals(contents(now))
+                ? Optional.empty()
+                : Optional.of("its disks or volumes have changed since, and memory fits only those of its moment");
+    }
+
+    private static List<String> contents(ResolvedSpec vm) {
+        return Stream.concat(
+                        vm.disks().stream().map(ResolvedSpec.Disk::manifest),
+                        vm.extras().volumes().stream().map(volume -> volume.name() + " " + volume.content()))
+                .toList();
     }
 
     /** The VM goes back to it. */
@@ -52,11 +108,12 @@ public record SnapshotEntry(
 
     /** Another VM that begins as this one, with a name and addresses of its own. */
     public ResolvedSpec another(String snapshot, String name) {
-        return spec.goingOn(
-                snapshot,
-                name,
-                spec.networks().stream().map(ResolvedSpec.Nic::another).toList(),
-                false);
+        return whole(snapshot)
+                .goingOn(
+                        snapshot,
+                        name,
+                        spec.networks().stream().map(ResolvedSpec.Nic::another).toList(),
+                        false);
     }
 
     /**

@@ -3,6 +3,9 @@ package dev.stardust.vm.disk;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.machine.Machine;
+import dev.stardust.hypervisor.machine.MachineState;
+import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
@@ -14,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 
 /**
  * In a worker: a machine's RAM is written into a folder, since it is the worker's alone, and its disks are frozen. All of RAM is written
@@ -25,6 +29,9 @@ public final class BaseExport {
 
     /** Writes RAM into the {@code folder} that it is asked for and freezes disks. */
     public static final String OP = "base.export";
+
+    /** As {@link #OP}, of a guest that runs: it stands still for that and for its state, and goes on whatever becomes of the node. */
+    public static final String MOMENT = "base.moment";
 
     /** Lets go of what these took, once the guest runs again. */
     public static final String DONE = "base.done";
@@ -53,12 +60,17 @@ public final class BaseExport {
      */
     public record Reply(int[] layers) {}
 
+    /** What {@link #MOMENT} answers; {@code layers} as of {@link Reply}. */
+    public record Taken(int[] layers, byte[] state, long pausedUs) {}
+
     /** The operations for a worker. */
     public static Map<String, WorkerOp> ops() {
         Map<HostedMachine, BaseExport> all = new ConcurrentHashMap<>();
         return Map.of(
                 OP,
                 op(all, BaseExport::export),
+                MOMENT,
+                op(all, BaseExport::moment),
                 AHEAD,
                 op(all, BaseExport::ahead),
                 DONE,
@@ -67,7 +79,7 @@ public final class BaseExport {
 
     @FunctionalInterface
     private interface Work {
-        Reply of(BaseExport export, JsonNode args) throws IOException;
+        Record of(BaseExport export, JsonNode args) throws IOException;
     }
 
     /** The machine's memory stays for as long as it is read, which ends soon when the machine is to end. */
@@ -113,16 +125,47 @@ public final class BaseExport {
         return NO_LAYERS;
     }
 
+    private Taken moment(JsonNode args) throws IOException {
+        Machine machine = vm.machine();
+        long beganNs = System.nanoTime();
+        MachineState state;
+        Reply frozen;
+        try {
+            machine.pause().toCompletableFuture().join();
+            state = stateAndMemory(args, machine);
+            frozen = freeze(folder(args));
+        } finally {
+            machine.resume().toCompletableFuture().join();
+        }
+        return new Taken(frozen.layers(), state.bytes(), TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+    }
+
+    private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
+        if (machine instanceof QemuMachine) {
+            // Side by side: QEMU's own migration sends RAM first, so to save its devices writes none. It tells the same
+            // when asked again.
+            writeMemory(args, machine::saveState);
+            return machine.saveState().toCompletableFuture().join();
+        }
+        MachineState state = machine.saveState().toCompletableFuture().join();
+        writeMemory(args, () -> {});
+        return state;
+    }
+
     private Reply export(JsonNode args) throws IOException {
+        writeMemory(args, () -> {});
+        return freeze(folder(args));
+    }
+
+    private void writeMemory(JsonNode args, Runnable meanwhile) throws IOException {
         if (args.path(DISKS_ALONE).asBoolean()) {
-            return freeze(folder(args));
+            return;
         }
         if (rounds == null || rounds.isFinished()) {
             done();
             rounds = begin(args);
         }
-        rounds.finish();
-        return freeze(folder(args));
+        rounds.finish(meanwhile);
     }
 
     private MemoryRounds begin(JsonNode args) throws IOException {

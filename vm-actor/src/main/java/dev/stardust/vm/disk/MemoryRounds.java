@@ -46,14 +46,15 @@ final class MemoryRounds implements AutoCloseable {
         }
     }
 
-    /** While it stands still: the rest. */
-    void finish() throws IOException {
+    /** While it stands still: the rest. {@code meanwhile} may be begun once the machine is needed no more. */
+    void finish(Runnable meanwhile) throws IOException {
         finished = true;
         if (logs) {
             machine.collectDirty(pages);
             if (!ofBase && machine instanceof QemuMachine) {
                 file.addWritten(pages); // Its log may never have seen a page that the guest has given back since.
             }
+            meanwhile.run();
             copy();
         } else {
             copyAll();

@@ -209,9 +209,7 @@ public final class QemuMachine implements LocalMachine {
             return saved;
         }
         try {
-            byte[] stream = parts.state().save();
-            parts.refresh();
-            saved = parts.kind().seal(stream);
+            saved = parts.kind().seal(parts.state().save());
             return saved;
         } catch (IOException e) {
             throw new MachineException(e.getMessage(), e);

@@ -118,6 +118,9 @@ public final class Workers implements AutoCloseable {
             WorkerUse use = WorkerUse.of(spec, strict);
             Slot slot = strict ? spawn(use) : slotWithRoom(use);
             slot.creating++;
+            if (!strict && !hasRoom(slot)) {
+                keepSpare(use);
+            }
             return slot.ready
                     .thenCompose(ready -> slot.handle.request(op, spec))
                     .handleAsync((reply, failure) -> created(slot, spec, failure), loop);
@@ -250,6 +253,15 @@ public final class Workers implements AutoCloseable {
             }
         }
         return spawn(use);
+    }
+
+    /** A worker takes half a second to start, a VM milliseconds: the next one is started before it is needed. */
+    private void keepSpare(WorkerUse use) {
+        try {
+            slotWithRoom(use);
+        } catch (WorkerException e) {
+            log.warn("no worker is ready for the next VM: {}", e.getMessage());
+        }
     }
 
     private void expectReady(Slot slot, Runnable otherwise) {

@@ -75,6 +75,18 @@ class WorkersTest {
     }
 
     @Test
+    void theNextWorkerIsThereBeforeItIsNeeded() throws Exception {
+        workers = open(settings(2));
+        String first = create("a").workerId();
+        assertEquals(Set.of(first), Set.of(data.resolve("workers").toFile().list()));
+
+        create("b");
+        Set<String> ready = Set.of(data.resolve("workers").toFile().list());
+
+        assertEquals(ready, Set.of(first, create("c").workerId()));
+    }
+
+    @Test
     void aRestartedNodeFindsItsMachinesRunning() throws Exception {
         Workers before = open(settings(50));
         workers = before;

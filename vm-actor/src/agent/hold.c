@@ -1,0 +1,159 @@
+/* A child traces all threads, which stand still for as long as it lives. Unlike SIGSTOP this is not told to their parents, and unlike a
+   freezer it needs no cgroups, which are the init's. */
+#define _GNU_SOURCE
+#include "hold.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/ptrace.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Steps are counted, not time: the clock of a machine that goes on from saved memory may leap. */
+enum { STEP_MS = 100, MOST_STEPS = 200, HOOK_STEPS = 30, BEGIN_MS = 3000, MOST_FILES = 1024, PATH_BYTES = 40, CLOSE_RANGE = 436 };
+enum { SIGNAL_RESTORED = SIGUSR1, SIGNAL_COPY = SIGUSR2 };
+
+static const char hook[] = "/etc/stardust/resumed";
+
+static bool allowed;
+static pid_t holder;
+static enum life became;
+
+static bool seize(pid_t thread) {
+    long children = PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACECLONE;
+    return ptrace(PTRACE_SEIZE, thread, NULL, children) == 0 && ptrace(PTRACE_INTERRUPT, thread, NULL, NULL) == 0;
+}
+
+/* Whether that was true of any number in the folder. */
+static bool any_of(const char *folder, bool (*work)(pid_t)) {
+    DIR *all = opendir(folder);
+    bool any = false;
+    for (struct dirent *entry; all != NULL && (entry = readdir(all)) != NULL;) {
+        pid_t id = atoi(entry->d_name);
+        any = (id > 0 && work(id)) || any;
+    }
+    if (all != NULL) {
+        closedir(all);
+    }
+    return any;
+}
+
+static bool seize_process(pid_t pid) {
+    if (pid == getppid() || pid == getpid()) {
+        return false;
+    }
+    bool seized = seize(pid);
+    char threads[PATH_BYTES];
+    snprintf(threads, sizeof threads, "/proc/%d/task", pid);
+    bool of_kernel = !seized && getsid(pid) == 0;
+    return (!of_kernel && any_of(threads, seize)) || seized;
+}
+
+static void close_files(void) {
+    if (syscall(CLOSE_RANGE, 3, ~0U, 0) < 0) {
+        for (int fd = 3; fd < MOST_FILES; fd++) {
+            close(fd);
+        }
+    }
+}
+
+static _Noreturn void become_hook(const char *word) {
+    char *variables[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL};
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    signal(SIGPIPE, SIG_DFL);
+    setsid();
+    execle(hook, hook, word, (char *)NULL, variables);
+    dprintf(2, "stardust-agent: cannot run %s: %m\n", hook);
+    _exit(127);
+}
+
+/* One that takes long, or waits for a program, goes on beside them. */
+static void run_hook(const char *word) {
+    pid_t child = fork();
+    if (child == 0) {
+        become_hook(word);
+    }
+    for (int step = 0; child > 0 && step < 10 * HOOK_STEPS && waitpid(child, NULL, WNOHANG) == 0; step++) {
+        poll(NULL, 0, STEP_MS / 10);
+    }
+}
+
+static _Noreturn void hold(void) {
+    sigset_t news;
+    sigemptyset(&news);
+    sigaddset(&news, SIGNAL_RESTORED);
+    sigaddset(&news, SIGNAL_COPY);
+    sigprocmask(SIG_BLOCK, &news, NULL);
+    while (any_of("/proc", seize_process)) {
+        /* They may have started others meanwhile. */
+    }
+    close_files(); /* Which tells the agent that all wait. */
+    int told = -1;
+    for (int step = 0; step < MOST_STEPS && told < 0; step++) {
+        told = sigtimedwait(&news, NULL, &(struct timespec){.tv_nsec = STEP_MS * 1000000L});
+    }
+    if (told > 0) {
+        run_hook(told == SIGNAL_COPY ? "copy" : "restored");
+    }
+    _exit(0);
+}
+
+static void end_holder(void) {
+    if (holder > 0) {
+        kill(holder, SIGKILL);
+        waitpid(holder, NULL, 0);
+    }
+    holder = 0;
+}
+
+void hold_allow(void) {
+    allowed = true;
+}
+
+bool hold_begin(void) {
+    int ends[2];
+    errno = EPERM;
+    if (!allowed || access("/proc/self", F_OK) < 0 || pipe2(ends, O_CLOEXEC) < 0) {
+        return false;
+    }
+    end_holder();
+    became = LIFE_SAME;
+    holder = fork();
+    if (holder == 0) {
+        hold();
+    }
+    int error = holder < 0 ? errno : ETIMEDOUT;
+    close(ends[1]);
+    bool held = holder > 0 && poll(&(struct pollfd){.fd = ends[0], .events = POLLIN}, 1, BEGIN_MS) > 0;
+    close(ends[0]);
+    if (!held) {
+        end_holder();
+    }
+    errno = error;
+    return held;
+}
+
+void hold_became(enum life life) {
+    became = life;
+}
+
+void hold_release(void) {
+    if (holder > 0 && became != LIFE_SAME && access(hook, F_OK) == 0) {
+        kill(holder, became == LIFE_COPY ? SIGNAL_COPY : SIGNAL_RESTORED);
+    } else {
+        end_holder();
+    }
+}
+
+bool hold_ended(pid_t pid) {
+    bool was = pid == holder;
+    holder = was ? 0 : holder;
+    return was;
+}
