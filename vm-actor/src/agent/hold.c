@@ -21,6 +21,7 @@ enum { SIGNAL_RESTORED = SIGUSR1, SIGNAL_COPY = SIGUSR2 };
 static const char hook[] = "/etc/stardust/resumed";
 
 static bool allowed;
+static bool unreleased; /* also when they have gone on by themselves */
 static pid_t holder;
 static enum life became;
 
@@ -62,23 +63,23 @@ static void close_files(void) {
     }
 }
 
-static _Noreturn void become_hook(const char *word) {
+static _Noreturn void become_hook(bool copy) {
     char *variables[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL};
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
     setsid();
-    execle(hook, hook, word, (char *)NULL, variables);
+    execle(hook, hook, copy ? "copy" : "restored", (char *)NULL, variables);
     dprintf(2, "stardust-agent: cannot run %s: %m\n", hook);
     _exit(127);
 }
 
 /* One that takes long, or waits for a program, goes on beside them. */
-static void run_hook(const char *word) {
+static void run_hook(bool copy) {
     pid_t child = fork();
     if (child == 0) {
-        become_hook(word);
+        become_hook(copy);
     }
     for (int step = 0; child > 0 && step < 10 * HOOK_STEPS && waitpid(child, NULL, WNOHANG) == 0; step++) {
         poll(NULL, 0, STEP_MS / 10);
@@ -100,7 +101,9 @@ static _Noreturn void hold(void) {
         told = sigtimedwait(&news, NULL, &(struct timespec){.tv_nsec = STEP_MS * 1000000L});
     }
     if (told > 0) {
-        run_hook(told == SIGNAL_COPY ? "copy" : "restored");
+        run_hook(told == SIGNAL_COPY);
+    } else {
+        dprintf(2, "stardust-agent: the host is silent: programs go on, perhaps before their random numbers are new\n");
     }
     _exit(0);
 }
@@ -125,6 +128,7 @@ bool hold_begin(void) {
     }
     end_holder();
     became = LIFE_SAME;
+    unreleased = true;
     holder = fork();
     if (holder == 0) {
         hold();
@@ -145,10 +149,14 @@ void hold_became(enum life life) {
 }
 
 void hold_release(void) {
-    if (holder > 0 && became != LIFE_SAME && access(hook, F_OK) == 0) {
-        kill(holder, became == LIFE_COPY ? SIGNAL_COPY : SIGNAL_RESTORED);
-    } else {
+    bool hooked = unreleased && became != LIFE_SAME && access(hook, F_OK) == 0;
+    unreleased = false;
+    if (!hooked) {
         end_holder();
+    } else if (holder > 0) {
+        kill(holder, became == LIFE_COPY ? SIGNAL_COPY : SIGNAL_RESTORED);
+    } else if (fork() == 0) {
+        become_hook(became == LIFE_COPY);
     }
 }
 

@@ -217,6 +217,7 @@ static void new_identity(const struct frame *frame) {
     } else if (strcmp(id, identity) == 0) {
         done(frame->stream);
     } else {
+        hold_became(LIFE_COPY);
         if (!stir(frame)) {
             fail(frame->stream, errno, "cannot stir the random numbers");
         } else if (!new_machine_id()) {
@@ -228,7 +229,6 @@ static void new_identity(const struct frame *frame) {
             resolver_write_again();
             new_host_keys();
             memcpy(identity, id, sizeof identity);
-            hold_became(LIFE_COPY);
             done(frame->stream);
         }
     }

@@ -283,6 +283,13 @@ class PortableSnapshotTest {
                         && !part.path("devices").isEmpty(),
                 part.toString());
         assertRefused(6, "is of type device and has no disks", "clone", "part");
+        assertEquals(
+                "",
+                pair.cli()
+                        .run("snapshot", "prune", "one", "--keep-last", "1")
+                        .ok()
+                        .out());
+        assertRefused(2, "needs unchanged", "snapshot", "create", "one", "--type", "memory", "--quiesce");
         assertRefused(3, "no VM none", "snapshot", "create", "none");
         assertRefused(2, "which has 128 MiB of memory", "run", "--name", "x", "--from", "keep", "--memory", "64M");
         assertRefused(2, "whose networks are nat", "run", "--name", "x", "--from", "keep", "--net", "bridge:br9");

@@ -10,7 +10,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -241,8 +243,13 @@ final class SnapshotCommand {
                 throw new CliException(CliException.USAGE, "--keep-last is a number from 0 on, not " + keep);
             }
             Snapshot[] all = of(client, vm);
+            // Those without disks are counted apart: they stand in for none that has them.
             return Arrays.stream(all)
-                    .limit(Math.max(0, all.length - keep))
+                    .collect(Collectors.groupingBy(
+                            each -> Objects.toString(each.part(), ""), TreeMap::new, Collectors.toList()))
+                    .values()
+                    .stream()
+                    .flatMap(alike -> alike.stream().limit(Math.max(0, alike.size() - keep)))
                     .map(old -> client.ask(Snapshots.REMOVE, null, old.name()))
                     .toArray(Named[]::new);
         }

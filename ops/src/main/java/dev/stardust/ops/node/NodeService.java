@@ -166,8 +166,8 @@ final class NodeService implements AutoCloseable {
         if (!identity.cluster().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "this node belongs to cluster " + identity.cluster()
-                            + " already: it cannot make or join another with this data folder");
+                    "node " + settings.name() + " belongs to cluster " + identity.cluster()
+                            + " already: it cannot make or join another with this data folder; --node names the node that is to");
         }
     }
 

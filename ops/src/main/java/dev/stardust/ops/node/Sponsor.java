@@ -44,7 +44,11 @@ interface Sponsor {
                     .filter(known -> known.exitCode() == e.exitCode())
                     .findFirst()
                     .orElse(ErrorCode.INTERNAL);
-            throw new ClusterException(code, e.getMessage());
+            throw new ClusterException(
+                    code,
+                    e.getMessage().contains("API token")
+                            ? "the cluster has another API token than the node that is to join: copy a member's token file to it, and start it again"
+                            : e.getMessage());
         }
     }
 

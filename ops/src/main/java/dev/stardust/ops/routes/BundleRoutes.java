@@ -49,7 +49,7 @@ final class BundleRoutes {
     private static final int MOST_DOWNLOADS = 4;
 
     private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
-    private final BundleIntake intake = new BundleIntake();
+    private final BundleIntake forRuns = new BundleIntake();
     private final Settings settings;
     private final UploadFolder uploads;
     private final Supplier<Member> node;
@@ -185,6 +185,7 @@ final class BundleRoutes {
         String wanted = vm.path("name").asText(null);
         return taken(
                         source,
+                        forRuns,
                         (picture, name) -> {
                             SnapshotRoutes.requireNewNodes(picture);
                             SnapshotRoutes.requireFree(picture, wanted == null ? name : wanted);
@@ -210,6 +211,7 @@ final class BundleRoutes {
         }
         return taken(
                         request,
+                        new BundleIntake(), // All of it: also to hosts that lack their copies.
                         (picture, name) ->
                                 SnapshotDesk.requireNew(picture, request.name() == null ? name : request.name()),
                         job)
@@ -240,7 +242,8 @@ final class BundleRoutes {
      *
      * @param room refuses at once what could get no name afterwards; it is told the VM's own
      */
-    private CompletionStage<SnapshotEntry> taken(Bundles.Import request, BiConsumer<Picture, String> room, Job job) {
+    private CompletionStage<SnapshotEntry> taken(
+            Bundles.Import request, BundleIntake intake, BiConsumer<Picture, String> room, Job job) {
         Member member = node.get();
         String path = readable(request.path());
         return member.catalog()

@@ -95,7 +95,7 @@ final class DiffRoutes {
             if (before.containsKey(name) && after.containsKey(name)) {
                 parts.add(part(name, ChunkId.ofHex(before.get(name)), ChunkId.ofHex(after.get(name)), ring));
             } else if (!name.equals(MEMORY)) {
-                parts.add(new PartDiff(name, 0, List.of(), List.of("only one of the two has it")));
+                parts.add(new PartDiff(name, 0, List.of(), List.of("not compared: one of the two does not hold it")));
             }
         }
         return new Diff(parts);

@@ -115,6 +115,12 @@ final class SnapshotRoutes {
                     ErrorCode.USAGE,
                     "the level is from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
         }
+        if (partial && request.quiesce()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "--quiesce writes to the disks, which type " + type
+                            + " needs unchanged: run 'sync' in the guest instead");
+        }
         boolean devices = type.equals(Part.DEVICE);
         Keeping how = new Keeping(
                 request.quiesce(),
@@ -155,12 +161,17 @@ final class SnapshotRoutes {
 
     /** Why its VM cannot go on from a snapshot that has no disks. */
     private CompletionStage<Optional<String>> unfit(Picture picture, SnapshotEntry snapshot) {
-        return snapshot.part() == null
-                ? CompletableFuture.completedStage(Optional.empty())
-                : node.get()
-                        .snapshots()
-                        .keep(picture, snapshot.spec().name(), new Keeping(false, true, 0))
-                        .thenApply(now -> snapshot.unfitFor(now.spec()));
+        if (snapshot.part() == null) {
+            return CompletableFuture.completedStage(Optional.empty());
+        }
+        if (!snapshot.ran()) {
+            return CompletableFuture.completedStage(
+                    Optional.of("devices cannot go on without the memory of their moment"));
+        }
+        return node.get()
+                .snapshots()
+                .keep(picture, snapshot.spec().name(), new Keeping(false, true, 0))
+                .thenApply(now -> snapshot.unfitFor(now.spec()));
     }
 
     private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {

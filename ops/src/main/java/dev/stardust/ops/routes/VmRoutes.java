@@ -270,9 +270,9 @@ final class VmRoutes {
                 });
     }
 
-    /** Ends it at once, and starts it from its disks. */
+    /** Shuts it down, and starts it from its disks. */
     CompletionStage<Named> reboot(String vm) {
-        return act(vm, HostActor.Verb.STOP).thenCompose(stopped -> act(vm, HostActor.Verb.START));
+        return act(vm, HostActor.Verb.END).thenCompose(stopped -> act(vm, HostActor.Verb.START));
     }
 
     private CompletionStage<Named> remove(String vm, boolean force) {

@@ -132,7 +132,7 @@ final class GuestDesk {
     private void lookAtDevices(GuestRequest.LookAtDevices m) {
         Optional<RemoteMachine> machine = running.apply(m.vm());
         if (machine.isEmpty()) {
-            m.replyTo().tell(DeviceReports.failed("VM " + m.vm() + " does not run on this host"));
+            m.replyTo().tell(DeviceReports.failed("VM " + m.vm() + " does not run: see 'stardust ps'"));
             return;
         }
         // A guest may have no agent, or one that does not answer: its devices are told all the same.

@@ -84,11 +84,9 @@ public record SnapshotEntry(
         return spec;
     }
 
-    /** What keeps a VM that was just saved as {@code now} from going on from this part of it. */
+    /** What keeps a VM that was just saved as {@code now} from going on from this memory. */
     public Optional<String> unfitFor(ResolvedSpec now) {
-        if (!ran()) {
-            return Optional.of("devices cannot go on without the memory of their moment");
-        }
+
         return contents(spec).equals(contents(now))
                 ? Optional.empty()
                 : Optional.of("its disks or volumes have changed since, and memory fits only those of its moment");

@@ -142,10 +142,12 @@ public final class BaseExport {
 
     private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
         if (machine instanceof QemuMachine) {
-            // Side by side: QEMU's own migration sends RAM first, so to save its devices writes none. It tells the same
-            // when asked again.
-            writeMemory(args, machine::saveState);
-            return machine.saveState().toCompletableFuture().join();
+            // Side by side: QEMU's own migration sends RAM first, so to save its devices writes none.
+            CompletableFuture<Void> free = new CompletableFuture<>();
+            CompletableFuture<MachineState> state = free.thenCompose(now -> machine.saveState());
+            writeMemory(args, () -> free.complete(null));
+            free.complete(null);
+            return state.join();
         }
         MachineState state = machine.saveState().toCompletableFuture().join();
         writeMemory(args, () -> {});

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -247,12 +248,10 @@ public final class Workers implements AutoCloseable {
     }
 
     private Slot slotWithRoom(WorkerUse use) {
-        for (Slot slot : slots.values()) {
-            if (slot.qemu == use.qemu() && hasRoom(slot)) {
-                return slot;
-            }
-        }
-        return spawn(use);
+        return slots.values().stream()
+                .filter(slot -> slot.qemu == use.qemu() && hasRoom(slot))
+                .max(Comparator.comparingInt(Slot::load))
+                .orElseGet(() -> spawn(use));
     }
 
     /** A worker takes half a second to start, a VM milliseconds: the next one is started before it is needed. */
@@ -364,7 +363,8 @@ public final class Workers implements AutoCloseable {
         }
         if (WorkerException.of(failure).code() == WorkerException.Code.CONFLICT) {
             slot.ending = false;
-        } else if (force) {
+        } else if (force || (!slot.found && slot.load() == 0)) { // A spare one may not listen yet.
+
             slot.handle.process().kill();
         }
     }
