@@ -187,6 +187,14 @@ class FiveHostsTest {
             return running == 5;
         });
         at(3).run("rm", "--force", "m-1", "m-2", "m-3").ok();
+
+        // The same again, then with fewer, each asked of another host.
+        at(4).run("deploy", file.toString()).ok();
+        Files.writeString(file, "name: many\nvms: [{name: m, count: 2, memory: 32MiB}]\n");
+        at(1).run("deploy", "--prune", file.toString()).ok();
+        Answer stopped = at(2).run("ps", "-q", "--filter", "state=stopped").ok();
+        assertEquals("m-3\n", stopped.out());
+        at(3).run("rm", "--force", "m-1", "m-2", "m-3").ok();
     }
 
     private static JsonNode host(String name) throws IOException, InterruptedException {
