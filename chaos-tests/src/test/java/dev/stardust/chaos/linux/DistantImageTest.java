@@ -143,6 +143,8 @@ class DistantImageTest {
             awaitReason(WAITING);
             String listed = cli.run("ps").ok().out();
             assertTrue(listed.matches("(?s).*\nfar +running .*" + WAITING + ".*"), listed);
+            LocalCluster.await("the node's log says what is missing", LIMIT_MS, () -> nodeLog()
+                    .contains("does not come: "));
             assertFalse(reading.isDone(), "the guest was given what is not there");
             signal("CONT");
             assertTrue(reading.get().ok().out().startsWith(hash), reading.get()::toString);
@@ -150,8 +152,6 @@ class DistantImageTest {
         } finally {
             signal("CONT");
         }
-        String told = Files.readString(here.data().resolve("node.log"));
-        assertTrue(told.contains("does not come: "), "the node's log does not say what is missing");
     }
 
     @Test
@@ -165,6 +165,14 @@ class DistantImageTest {
             assertNotEquals(0, reading.get().code());
         } finally {
             signal("CONT");
+        }
+    }
+
+    private static String nodeLog() {
+        try {
+            return Files.readString(here.data().resolve("node.log"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
