@@ -78,15 +78,15 @@
             </configuration>
           </execution>
           <execution>
-            <id>qemu</id>
+            <id>libraries</id>
             <phase>process-resources</phase>
             <goals>
               <goal>exec</goal>
             </goals>
             <configuration>
-              <executable>${project.basedir}/src/qemu/build.sh</executable>
+              <executable>${project.basedir}/src/libraries.sh</executable>
               <arguments>
-                <argument>${project.build.outputDirectory}/dev/stardust/vm/qemu/preload.so</argument>
+                <argument>${project.build.outputDirectory}/dev/stardust/vm</argument>
               </arguments>
             </configuration>
           </execution>

@@ -2,6 +2,7 @@
    freezer it needs no cgroups, which are the init's. */
 #define _GNU_SOURCE
 #include "hold.h"
+#include "process.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -65,11 +66,7 @@ static void close_files(void) {
 
 static _Noreturn void become_hook(bool copy) {
     char *variables[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL};
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    signal(SIGPIPE, SIG_DFL);
-    setsid();
+    process_leave_agent();
     execle(hook, hook, copy ? "copy" : "restored", (char *)NULL, variables);
     dprintf(2, "stardust-agent: cannot run %s: %m\n", hook);
     _exit(127);

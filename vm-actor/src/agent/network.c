@@ -207,6 +207,8 @@ void network_renew(const struct frame *frame) {
         }
     }
     char *text = text_field(frame, T_TEXT);
+    struct address told; /* Another VM of the same name has the same hardware address. */
+    renewed |= text != NULL && given.address != 0 && network_parse(text, &told) && told.address != given.address;
     if (wrong == NULL && text != NULL && renewed) {
         wrong = readdress(interface_after(0), text);
     }

@@ -129,9 +129,7 @@ struct trouble {
     bool with_folder;
 };
 
-/* In the child. What went wrong is written to `told`, which closes when all went well. */
-static void become(const struct plan *plan, int in, int out, int errors, int told) {
-    struct trouble trouble = {0};
+void process_leave_agent(void) {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
@@ -140,6 +138,12 @@ static void become(const struct plan *plan, int in, int out, int errors, int tol
     }
     setsid();
     allow_to_be_killed();
+}
+
+/* In the child. What went wrong is written to `told`, which closes when all went well. */
+static void become(const struct plan *plan, int in, int out, int errors, int told) {
+    struct trouble trouble = {0};
+    process_leave_agent();
     if (plan->terminal && ioctl(out, TIOCSCTTY, 0) < 0) {
         goto failed;
     }

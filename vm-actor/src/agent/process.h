@@ -44,4 +44,7 @@ void process_resize(const struct process *process, uint16_t columns, uint16_t ro
 /* Adds how it ended to fields. */
 void add_status(struct fields *fields, int status);
 
+/* In a child: it keeps neither the agent's signals, nor its session, nor its protection from the OOM killer. */
+void process_leave_agent(void);
+
 #endif

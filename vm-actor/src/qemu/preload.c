@@ -2,7 +2,7 @@
 
    - The RAM of a clone is a private mapping of its base. QEMU opens that file to be written, though it only reads it, and what runs
      QEMU may not: the file named by STARDUST_BASE is opened to be read. QEMU is told that this memory is shared, so that it leaves it
-     out of the state that it tells, and shares it with nobody.
+     out of the state that it tells, and shares it with nobody. With STARDUST_HERE and STARDUST_WANTED the base is still arriving.
    - A guest on a network that QEMU makes up reaches the host's loopback by the gateway's address. It must not: there is the node.
      No connection and no packet goes there, but for questions to a name server.
 
@@ -12,6 +12,8 @@
    This holds for a QEMU that does what it was written for; one that a guest has taken over is held by Landlock. */
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS
+#include "../memory/arrive.h"
+
 #include <arpa/inet.h>
 #include <dlfcn.h>
 #include <errno.h>
@@ -39,14 +41,18 @@ static int base_fd = -1;
 static int open_by(const char *name, const char *path, int flags, mode_t mode) {
   const char *base = getenv("STARDUST_BASE");
   opener *real = (opener *)dlsym(RTLD_NEXT, name);
-  if (!base || strcmp(path, base) != 0) return real(path, flags, mode);
+  if (!base || base_fd >= 0 || strcmp(path, base) != 0) return real(path, flags, mode);
   base_fd = real(path, (flags & ~O_ACCMODE) | O_RDONLY, mode);
   return base_fd;
 }
 
 static void *map_by(const char *name, void *at, size_t length, int access, int flags, int fd, off64_t offset) {
-  if (fd >= 0 && fd == base_fd) flags = (flags & ~MAP_TYPE) | MAP_PRIVATE;
-  return ((memory_mapper *)dlsym(RTLD_NEXT, name))(at, length, access, flags, fd, offset);
+  memory_mapper *real = (memory_mapper *)dlsym(RTLD_NEXT, name);
+  if (fd < 0 || fd != base_fd) return real(at, length, access, flags, fd, offset);
+  void *ram = real(at, length, access, (flags & ~MAP_TYPE) | MAP_PRIVATE, fd, offset);
+  const char *here = getenv("STARDUST_HERE");
+  if (ram == MAP_FAILED || !here) return ram;
+  return arrival_begin(ram, length, getenv("STARDUST_BASE"), here, getenv("STARDUST_WANTED"), 1) ? ram : MAP_FAILED;
 }
 
 void *mmap(void *at, size_t length, int access, int flags, int fd, off_t offset) {

@@ -74,6 +74,8 @@ class ArchitectureTest {
                             .and(resideOutsideOfPackages(
                                     // Files on this machine: what can be started from them.
                                     "dev.stardust.hypervisor.boot..",
+                                    // What system this machine has.
+                                    "dev.stardust.hypervisor.libc..",
                                     // Volumes served to programs on this machine.
                                     "dev.stardust.hypervisor.nbd..",
                                     "dev.stardust.vm.disk..",

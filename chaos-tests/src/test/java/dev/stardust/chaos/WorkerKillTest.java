@@ -12,6 +12,8 @@ import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -90,6 +92,8 @@ class WorkerKillTest {
         // What failed can be started again on what it had written.
         cluster.api().post("/vms/shared-1/start", java.util.Map.of());
         assertEquals("running", state("shared-1"));
+        SocketChannel.open(UnixDomainSocketAddress.of(host.serialLog("shared-1").resolveSibling("console.sock")))
+                .close();
         for (String vm : List.of("shared-1", "shared-2", "strict")) {
             cluster.api().delete("/vms/" + vm + "?force=true");
         }

@@ -3,6 +3,7 @@ package dev.stardust.chaos.lab;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.cases.LinuxCases;
 import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.initramfs.KernelModules;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /** Runs cases with unmodified Linux guests, in a lab machine or on this host, and says what became of each. */
 final class LinuxRun implements AutoCloseable {
@@ -127,6 +129,9 @@ final class LinuxRun implements AutoCloseable {
         if (agent) {
             Initramfs.own(linux.modules().folder(), discs.resolve(GuestFiles.AGENT));
         }
+        if (cases.stream().anyMatch(each -> each.hasAgent() && each.hasNodeParts())) {
+            copyModules(linux.modules(), discs);
+        }
         if (agent || cases.stream().anyMatch(LinuxCase::hasRoot)) {
             RootImage.make(linux.busybox(), discs.resolve(GuestFiles.ROOT));
         }
@@ -136,6 +141,27 @@ final class LinuxRun implements AutoCloseable {
                         names(cases),
                         cases.stream().mapToInt(LinuxCase::labCpus).max().orElse(1))
                 : onHost(new GuestFiles(linux.bzImage(), linux.vmlinux(), initramfs, discs, result), cases);
+    }
+
+    /** For a node to import: those of virtio alone, since all would take it minutes. */
+    private static void copyModules(KernelModules modules, Path discs) throws IOException {
+        Path to = Files.createDirectories(
+                discs.resolve("lib/modules").resolve(modules.folder().getFileName()));
+        List<String> order = modules.loadOrder(
+                List.of("virtio_mmio", "virtio_blk", "virtio_net", "virtio_rng", "vmw_vsock_virtio_transport"));
+        List<String> needs = new ArrayList<>();
+        for (String name : order) {
+            Files.write(to.resolve(name + ".ko"), modules.content(name));
+            needs.add(name + ".ko:"
+                    + modules.loadOrder(List.of(name)).stream()
+                            .filter(other -> !other.equals(name))
+                            .map(other -> " " + other + ".ko")
+                            .collect(Collectors.joining()));
+        }
+        Files.write(to.resolve("modules.dep"), needs);
+        for (String list : List.of("modules.alias", "modules.builtin")) {
+            Files.copy(modules.folder().resolve(list), to.resolve(list));
+        }
     }
 
     private LabJars jars(LabCache cache, List<Path> classPath) throws IOException {

@@ -20,9 +20,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Saved states and quick boots, at length. */
+/** Saved states and quick boots. */
 @Tag("linux-portable")
-@Tag("soak")
 @ExtendWith(PortableNodes.Pair.class)
 class PortableStateTest {
     private static final int ROUNDS = Integer.getInteger("stardust.state.rounds", 50);
@@ -49,8 +48,19 @@ class PortableStateTest {
             "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
 
     @Test
+    @Tag("soak")
     @Timeout(1800)
+    void aBusyStoreStaysRightForLong(PortableNodes pair) throws Exception {
+        saveAndGoOn(pair, ROUNDS);
+    }
+
+    @Test
+    @Timeout(600)
     void aBusyStoreIsRightWhicheverSnapshotsAreMadeRemovedAndGoneOnFrom(PortableNodes pair) throws Exception {
+        saveAndGoOn(pair, 10);
+    }
+
+    private static void saveAndGoOn(PortableNodes pair, int rounds) throws Exception {
         Cli cli = pair.cli();
         pair.run("-d", "--memory", "128MiB", "--name", "keys", "busybox", "sh", "-c", STORE)
                 .ok();
@@ -59,7 +69,7 @@ class PortableStateTest {
         Set<String> chances = new HashSet<>();
         String history = "";
         String read = CHECKED + "cmp /root/history /tmp/history && cat /root/history";
-        for (int round = 0; round < ROUNDS; round++) {
+        for (int round = 0; round < rounds; round++) {
             pair.shell("keys", "echo " + round + " | tee -a /root/history /tmp/history");
             history += round + "\n";
             histories.put(cli.run("snapshot", "create", "keys").ok().out().strip(), history);
@@ -85,6 +95,7 @@ class PortableStateTest {
     }
 
     @Test
+    @Tag("soak")
     @Timeout(240)
     void whatAQuickBootPutsOffComesLater(PortableNodes pair, @TempDir Path folder) throws Exception {
         Path file = Files.writeString(
@@ -109,6 +120,7 @@ class PortableStateTest {
     }
 
     @Test
+    @Tag("soak")
     @Timeout(240)
     void anImageTakesFurtherDisksAndWordsForItsKernel(PortableNodes pair) throws Exception {
         pair.run(
@@ -125,6 +137,7 @@ class PortableStateTest {
     }
 
     @Test
+    @Tag("soak")
     @Timeout(240)
     void aMultibootKernelFindsItsModules(PortableNodes pair, @TempDir Path folder) throws Exception {
         String kernel = folder.resolve("kernel").toString();

@@ -1,18 +1,18 @@
 package dev.stardust.chunk.chunk;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Locale;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.annotations.IgnoreError;
 import org.alephium.blake3jni.Blake3Jni;
 
 /**
  * The C functions of libblake3 1.x ({@code blake3.h}, {@code blake3_impl.h}) as the jar of blake3-jni carries them for
- * Linux and macOS on x86-64. Addresses and sizes are plain longs: nothing is copied on the way.
+ * Linux on x86-64. Addresses and sizes are plain longs: nothing is copied on the way.
  * Public only because jnr-ffi implements it from another class loader; use {@link Blake3}.
  */
 public interface Blake3Library {
@@ -44,14 +44,10 @@ public interface Blake3Library {
 
     /** Unpacks the library into a private temp folder, loads it and removes the file again. */
     static Blake3Library load() {
-        String os = System.getProperty("os.name").toLowerCase(Locale.ROOT);
-        String arch = System.getProperty("os.arch");
-        boolean mac = os.startsWith("mac");
-        if (!(mac || os.startsWith("linux")) || !(arch.equals("amd64") || arch.equals("x86_64"))) {
-            throw new UnsatisfiedLinkError(
-                    "no BLAKE3 library for " + os + " on " + arch + "; x86-64 Linux is supported");
+        if (!HostSystem.IS_LINUX || !System.getProperty("os.arch").equals("amd64")) {
+            return new JavaBlake3();
         }
-        String name = mac ? "libblake3.dylib" : "libblake3.so";
+        String name = "libblake3.so";
         try {
             Path folder = Files.createTempDirectory("stardust-blake3-");
             Path file = folder.resolve(name);

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.file;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -19,6 +20,6 @@ public final class ProcessUser {
     }
 
     public static boolean isRoot() {
-        return id() == 0;
+        return HostSystem.IS_LINUX && id() == 0;
     }
 }

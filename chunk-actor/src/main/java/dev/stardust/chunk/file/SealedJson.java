@@ -3,6 +3,7 @@ package dev.stardust.chunk.file;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.registry.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -50,9 +51,7 @@ public final class SealedJson {
             throw new IOException("cannot write " + file + ": " + e.getMessage(), e);
         }
         Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        try (FileChannel folder = FileChannel.open(file.toAbsolutePath().getParent(), StandardOpenOption.READ)) {
-            folder.force(true);
-        }
+        DurableFiles.syncFolder(file.toAbsolutePath().getParent());
     }
 
     private static void writeBeside(Path beside, String head, byte[] body) throws IOException {

@@ -19,6 +19,7 @@ import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Posix;
 import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.chunk.store.WriterLease;
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -65,7 +66,9 @@ public final class LocalStore implements AutoCloseable {
      * a second, well spent beside what a short-lived process has to begin with.
      */
     public static void warmUp() {
-        Posix.LIBC.close(-1);
+        if (HostSystem.IS_LINUX) {
+            Posix.LIBC.close(-1);
+        }
         ByteBuffer one = ByteBuffer.allocateDirect(1);
         ChunkCodec.encode(Blake3.hash(one), one, ChunkCodec.DEFAULT_LEVEL);
         SealedJson.warmUp(new ImageRecord("", "", 0, "", ImageRecord.DISK));

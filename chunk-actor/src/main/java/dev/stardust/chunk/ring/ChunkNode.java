@@ -7,8 +7,11 @@ import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.StreamTransport;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -41,6 +44,7 @@ public final class ChunkNode implements AutoCloseable {
     private final ThreadPoolExecutor blocking;
     private final ChunkInbox inbox;
     private final ChunkClient client;
+    private final Set<Supply> supplies = ConcurrentHashMap.newKeySet();
     private final Map<String, Long> suspectSinceNs = new ConcurrentHashMap<>();
 
     /** With the default time-out. */
@@ -86,6 +90,27 @@ public final class ChunkNode implements AutoCloseable {
     /** The way into the ring for what is to be compressed at that level of zstd; 0 for the store's own. */
     public ChunkSink sink(int zstdLevel) {
         return new RingSink(this, zstdLevel == 0 ? store().zstdLevel() : zstdLevel);
+    }
+
+    /** From now on this host has these chunks too, for itself and for others. */
+    public void add(Supply supply) {
+        supplies.add(supply);
+    }
+
+    /** Takes {@link #add} back. */
+    public void remove(Supply supply) {
+        supplies.remove(supply);
+    }
+
+    boolean isSupplied() {
+        return !supplies.isEmpty();
+    }
+
+    /** Never fails: what did not come is not here. */
+    CompletableFuture<Void> supplied(Collection<ChunkId> ids) {
+        return CompletableFuture.allOf(
+                        supplies.stream().map(supply -> supply.hurry(ids)).toArray(CompletableFuture[]::new))
+                .exceptionally(failure -> null);
     }
 
     /** Shard of a chunk. */

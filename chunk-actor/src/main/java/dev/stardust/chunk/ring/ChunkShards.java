@@ -48,7 +48,9 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     public static final String NAME = "chunks";
 
     /** What may be told to it: {@link ChunkMessages} from other hosts, the rest from here. */
-    public sealed interface Command permits ChunkMessages, RingChanged, ShardAnswered, Arrived {}
+    public sealed interface Command permits ChunkMessages, RingChanged, ShardAnswered, Arrived, Supplied {}
+
+    private record Supplied(GetChunks request) implements Command {}
 
     private record RingChanged(HashRing ring) implements Command {}
 
@@ -84,6 +86,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                 .onMessage(Reply.class, this::onReply)
                 .onMessage(OpenStream.class, this::onOpenStream)
                 .onMessage(GetChunks.class, this::onGetChunks)
+                .onMessage(Supplied.class, m -> read(m.request()))
                 .onMessage(PutChunks.class, this::onPutChunks)
                 .onMessage(Arrived.class, this::onArrived)
                 .onMessage(ShardAnswered.class, this::onShardAnswered)
@@ -126,6 +129,19 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     }
 
     private Behavior<Command> onGetChunks(GetChunks request) {
+        if (!node.isSupplied()) {
+            return read(request);
+        }
+        getContext()
+                .pipeToSelf(
+                        CompletableFuture.completedStage(request.ids())
+                                .thenApply(ChunkMessages::unpack)
+                                .thenCompose(node::supplied),
+                        (done, malformed) -> new Supplied(request));
+        return this;
+    }
+
+    private Behavior<Command> read(GetChunks request) {
         if (node.client().outbox().queued(request.from()) >= ChunkNode.MAX_REPLIES) {
             answer(request, new RequestFailed(request.requestId(), "too many chunks wait to be sent", true));
             return this;

@@ -59,7 +59,9 @@ final class FetchJob {
     }
 
     CompletableFuture<FetchReport> run() {
-        return CompletableFuture.runAsync(this::dropLocal, node.blocking()).thenCompose(ready -> round());
+        return node.supplied(wanted)
+                .thenRunAsync(this::dropLocal, node.blocking())
+                .thenCompose(ready -> round());
     }
 
     private synchronized void dropLocal() {

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.store;
 
-import jnr.ffi.LibraryLoader;
+import dev.stardust.hypervisor.libc.HostSystem;
 import jnr.ffi.Runtime;
 import jnr.ffi.annotations.SaveError;
 
@@ -9,7 +9,7 @@ import jnr.ffi.annotations.SaveError;
  * implements it from another class loader.
  */
 public interface Posix {
-    Posix LIBC = LibraryLoader.create(Posix.class).load("c");
+    Posix LIBC = HostSystem.libc(Posix.class);
     Runtime RUNTIME = Runtime.getRuntime(LIBC);
 
     /** {@code path} is UTF-8 and ends with a zero byte. */

@@ -13,18 +13,14 @@ final class Headroom {
     private static final long BYTES = 64 << 20;
     private static final long SHARE = 16;
 
-    private static final int BLOCK_BYTES_AT = 8;
-    private static final int BLOCKS_AT = 16;
-    private static final int AVAILABLE_AT = 32;
-
     private final NativeBuffer statfs = new NativeBuffer(NativeFile.STATFS_BYTES);
 
     /** @throws DiskFullException when the file system of that file has no more than that left */
     void check(NativeFile file) throws IOException {
         file.statfs(statfs.address());
-        long blockBytes = statfs.buffer().getLong(BLOCK_BYTES_AT);
-        long wanted = Math.min(BYTES, statfs.buffer().getLong(BLOCKS_AT) * blockBytes / SHARE);
-        if (statfs.buffer().getLong(AVAILABLE_AT) * blockBytes < wanted) {
+        long blockBytes = statfs.buffer().getLong(NativeFile.BLOCK_BYTES_AT);
+        long wanted = Math.min(BYTES, statfs.buffer().getLong(NativeFile.BLOCKS_AT) * blockBytes / SHARE);
+        if (statfs.buffer().getLong(NativeFile.AVAILABLE_AT) * blockBytes < wanted) {
             throw new DiskFullException(file.path());
         }
     }

@@ -61,4 +61,18 @@ class Blake3Test {
             assertEquals(expected, ChunkId.get(out.address() + 32L * i), "page " + i + " of " + pages);
         }
     }
+
+    @Test
+    void withoutTheNativeLibraryHashesAreTheSame() {
+        NativeBuffer data = new NativeBuffer(200_000);
+        NativeBuffer out = new NativeBuffer(ChunkId.BYTES);
+        new Random(1).ints(50_000).forEach(data.buffer()::putInt);
+        Blake3Library plain = new JavaBlake3();
+        for (int length : new int[] {0, 1, 64, 1024, 1025, 65_536, 65_537, 200_000}) {
+            plain.blake3_hasher_init(0);
+            plain.blake3_hasher_update(0, data.address(), length);
+            plain.blake3_hasher_finalize(0, out.address(), ChunkId.BYTES);
+            assertEquals(Blake3.hash(data.address(), length), ChunkId.get(out.address()));
+        }
+    }
 }

@@ -9,7 +9,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
 /** Files that are there whole or not at all after a crash. */
-final class DurableFiles {
+public final class DurableFiles {
     private DurableFiles() {}
 
     static void replace(Path file, byte[] bytes) throws IOException {
@@ -24,8 +24,15 @@ final class DurableFiles {
     /** Gives an fsynced file its name, durably. */
     static void publish(Path temporary, Path file) throws IOException {
         Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        try (FileChannel folder = FileChannel.open(file.toAbsolutePath().getParent(), StandardOpenOption.READ)) {
-            folder.force(true);
+        syncFolder(file.toAbsolutePath().getParent());
+    }
+
+    /** Makes the names in a folder durable. Java opens no folder on Windows: there that is left to the file system's journal. */
+    public static void syncFolder(Path folder) throws IOException {
+        if (!System.getProperty("os.name").startsWith("Windows")) {
+            try (FileChannel names = FileChannel.open(folder, StandardOpenOption.READ)) {
+                names.force(true);
+            }
         }
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.cluster.registry;
 
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.client.RaftClientConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.grpc.GrpcConfigKeys;
@@ -30,6 +31,7 @@ final class RaftProperty {
     }
 
     private static void reads(RaftProperties p) {
+        RaftConfigKeys.Rpc.setType(p, new PromptGrpc());
         RaftServerConfigKeys.Read.setOption(p, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
         // A leader lease trusts clocks; a paused machine's clock is not to be trusted.
         RaftServerConfigKeys.Read.setLeaderLeaseEnabled(p, false);

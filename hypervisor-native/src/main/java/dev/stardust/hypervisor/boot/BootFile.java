@@ -1,28 +1,74 @@
 package dev.stardust.hypervisor.boot;
 
 import dev.stardust.hypervisor.libc.Errno;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import java.io.IOException;
+import java.io.InputStream;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.agrona.BufferUtil;
+import org.agrona.concurrent.UnsafeBuffer;
 
 /** A file to boot from. Every read is checked; what goes to guest RAM is read straight into it. */
 final class BootFile implements AutoCloseable {
     private static final int SEEK_END = 2;
 
     private final String name;
-    private final int fd;
+    private final Source source;
     private final long sizeBytes;
+
+    /** An open file. */
+    private interface Source {
+        /** Gives how many bytes it read, 0 at the end. */
+        long read(long offset, long length, long to) throws IOException;
+
+        default void close() {}
+    }
+
+    private record Descriptor(int fd) implements Source {
+        @Override
+        public long read(long offset, long length, long to) throws IOException {
+            long n = Libc.C.pread(fd, to, length, offset);
+            if (n < 0 && Libc.errno() != Errno.EINTR) {
+                throw new IOException(Errno.text(Libc.errno()));
+            }
+            return n < 0 ? read(offset, length, to) : n;
+        }
+
+        @Override
+        public void close() {
+            Libc.C.close(fd);
+        }
+    }
+
+    /** On other systems, where QEMU loads kernels and only their headers are read here. */
+    private record Reopened(Path path) implements Source {
+        @Override
+        public long read(long offset, long length, long to) throws IOException {
+            try (InputStream in = Files.newInputStream(path)) {
+                in.skipNBytes(offset);
+                byte[] bytes = in.readNBytes(Math.toIntExact(length));
+                new UnsafeBuffer(to, bytes.length).putBytes(0, bytes);
+                return bytes.length;
+            }
+        }
+    }
 
     /** Takes over an open descriptor. */
     BootFile(String name, int fd, long sizeBytes) {
+        this(name, new Descriptor(fd), sizeBytes);
+    }
+
+    private BootFile(String name, Source source, long sizeBytes) {
         this.name = name;
-        this.fd = fd;
+        this.source = source;
         this.sizeBytes = sizeBytes;
     }
 
@@ -39,8 +85,13 @@ final class BootFile implements AutoCloseable {
             throw new BootException("cannot read " + name + ": it is not a regular file");
         }
         try {
+            if (!HostSystem.IS_LINUX) {
+                return new BootFile(name, new Reopened(path), Files.size(path));
+            }
             int fd = Libc.open(path.toString(), OpenFlags.READ_ONLY);
             return new BootFile(name, fd, Libc.C.lseek(fd, 0, SEEK_END));
+        } catch (IOException e) {
+            throw new BootException("cannot read " + name + ": " + e, e);
         } catch (NativeException e) {
             throw new BootException("cannot read " + name + ": " + Errno.text(e.errno()), e);
         }
@@ -68,7 +119,7 @@ final class BootFile implements AutoCloseable {
     ByteBuffer read(long offset, int length) {
         ByteBuffer bytes = ByteBuffer.allocateDirect(length).order(ByteOrder.LITTLE_ENDIAN);
         try {
-            readFully(offset, length, Libc.address(bytes));
+            readFully(offset, length, BufferUtil.address(bytes));
         } finally {
             Reference.reachabilityFence(bytes);
         }
@@ -90,14 +141,16 @@ final class BootFile implements AutoCloseable {
             throw cutShort();
         }
         for (long done = 0; done < length; ) {
-            long n = Libc.C.pread(fd, to + done, length - done, offset + done);
-            if (n < 0 && Libc.errno() != Errno.EINTR) {
-                throw new BootException("cannot read " + name + ": " + Errno.text(Libc.errno()));
+            long n;
+            try {
+                n = source.read(offset + done, length - done, to + done);
+            } catch (IOException e) {
+                throw new BootException("cannot read " + name + ": " + e.getMessage(), e);
             }
             if (n == 0) {
                 throw cutShort(); // it shrank meanwhile
             }
-            done += Math.max(n, 0);
+            done += n;
         }
     }
 
@@ -107,6 +160,6 @@ final class BootFile implements AutoCloseable {
 
     @Override
     public void close() {
-        Libc.C.close(fd);
+        source.close();
     }
 }

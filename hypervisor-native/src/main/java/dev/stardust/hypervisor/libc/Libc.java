@@ -3,14 +3,13 @@ package dev.stardust.hypervisor.libc;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import jnr.ffi.LibraryLoader;
 import jnr.ffi.Runtime;
 import org.agrona.BufferUtil;
 
 /** The one instance of {@link LibC}, and what reading its answers takes. Linux on x86-64 only. */
 public final class Libc {
     /** The library. */
-    public static final LibC C = LibraryLoader.create(LibC.class).load("c");
+    public static final LibC C = HostSystem.libc(LibC.class);
 
     private static final int MFD_CLOEXEC = 1;
     private static final Runtime RUNTIME = Runtime.getRuntime(C);

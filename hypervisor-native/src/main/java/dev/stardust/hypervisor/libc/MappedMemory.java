@@ -1,5 +1,7 @@
 package dev.stardust.hypervisor.libc;
 
+import org.agrona.UnsafeApi;
+
 /** Memory from mmap(2), not on the heap, of any size. Closing unmaps it: nobody may use its addresses any more. */
 public final class MappedMemory implements AutoCloseable {
     /** A page of x86-64, in bytes. */
@@ -20,6 +22,9 @@ public final class MappedMemory implements AutoCloseable {
     private final long length;
     private boolean closed;
 
+    /** What the JVM gave for it where there is no mmap, else 0. */
+    private long allocation;
+
     private MappedMemory(long address, long length) {
         this.address = address;
         this.length = length;
@@ -27,7 +32,18 @@ public final class MappedMemory implements AutoCloseable {
 
     /** Zeroed memory of this process alone. */
     public static MappedMemory anonymous(long length) {
+        if (!HostSystem.IS_LINUX) {
+            return allocated(length);
+        }
         return map(length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    }
+
+    private static MappedMemory allocated(long length) {
+        long allocation = UnsafeApi.allocateMemory(length + PAGE_SIZE);
+        MappedMemory memory = new MappedMemory((allocation + PAGE_SIZE - 1) & -PAGE_SIZE, length);
+        UnsafeApi.setMemory(memory.address, length, (byte) 0);
+        memory.allocation = allocation;
+        return memory;
     }
 
     /** A file's bytes, written through to it. */
@@ -113,7 +129,11 @@ public final class MappedMemory implements AutoCloseable {
     public synchronized void close() {
         if (!closed) {
             closed = true;
-            Libc.check(Libc.C.munmap(address, length), "munmap");
+            if (allocation == 0) {
+                Libc.check(Libc.C.munmap(address, length), "munmap");
+            } else {
+                UnsafeApi.freeMemory(allocation);
+            }
         }
     }
 }

@@ -19,8 +19,13 @@ public final class SelfTest {
      * @throws IllegalStateException that says what is wrong with this machine or JVM
      */
     public static void run() {
+        if (!HostSystem.IS_LINUX) {
+            return; // None are made there.
+        }
         String platform = System.getProperty("os.name") + " " + System.getProperty("os.arch");
-        require(platform.equals("Linux amd64"), "stardust runs on Linux on x86-64, not on " + platform);
+        require(
+                platform.equals("Linux amd64"),
+                "stardust runs on Linux on x86-64, macOS and Windows, not on " + platform);
         require(ByteOrder.nativeOrder() == ByteOrder.LITTLE_ENDIAN, "stardust needs a little-endian machine");
         checkBindings(LibC.class);
         int pageSize = Libc.C.getpagesize();

@@ -34,7 +34,7 @@ public final class ForeignPages {
      * Finds the mapping.
      *
      * @param pid the process
-     * @param file what it has mapped whole
+     * @param file what it has mapped in one row, its start at least
      * @throws IOException if it has not
      */
     public static ForeignPages of(long pid, Path file, long sizeBytes) throws IOException {
@@ -45,7 +45,7 @@ public final class ForeignPages {
             if (line.endsWith(" " + name)) {
                 String[] range = line.substring(0, line.indexOf(' ')).split("-", 2);
                 long first = Long.parseUnsignedLong(range[0], 16);
-                if (Long.parseUnsignedLong(range[1], 16) - first == sizeBytes) {
+                if (Long.parseUnsignedLong(line.split(" ", 4)[2], 16) == 0) {
                     return new ForeignPages(pid, first, sizeBytes);
                 }
             }

@@ -36,6 +36,8 @@ public final class GuestMemory implements AutoCloseable {
     /** Replaced as a whole when it changes; none once closed. */
     private volatile MemoryRegion[] regions;
 
+    private volatile Arrival arrival;
+
     private GuestMemory(MappedMemory mapping, MemoryLayout layout, Backing backing) {
         this.mapping = mapping;
         this.backing = backing;
@@ -126,6 +128,11 @@ public final class GuestMemory implements AutoCloseable {
         }
     }
 
+    /** Its base is not all there yet; that is closed with this. */
+    public void arrivesBy(Arrival bringer) {
+        arrival = bringer;
+    }
+
     /** Size of all RAM; zero once closed. */
     public long sizeBytes() {
         long sum = 0;
@@ -186,7 +193,8 @@ public final class GuestMemory implements AutoCloseable {
         long pageMask = -DirtyBitmap.PAGE_SIZE;
         long from = (at + DirtyBitmap.PAGE_SIZE - 1) & pageMask;
         long bytes = ((at + length) & pageMask) - from;
-        if (bytes <= 0 || !backing.discard(from, bytes)) {
+        // What arrives later would replace what the guest has written there since.
+        if (bytes <= 0 || (arrival != null && !arrival.isWhole()) || !backing.discard(from, bytes)) {
             return 0;
         }
         deviceDirty.setBytes(from, bytes);
@@ -299,6 +307,9 @@ public final class GuestMemory implements AutoCloseable {
     @Override
     public void close() {
         regions = new MemoryRegion[0];
+        if (arrival != null) {
+            arrival.close();
+        }
         mapping.close();
         backing.close();
     }

@@ -26,7 +26,7 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
     private static final String SHARE = "Pss:";
 
     /** More than any process of ours has; a guest that took its QEMU over could make many. */
-    private static final int MAX_MAPPINGS = 10_000;
+    private static final int MAX_MAPPINGS = 20_000;
 
     /** Begin and name of each mapping, and its share. */
     @FunctionalInterface
@@ -63,7 +63,7 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
     }
 
     private static boolean isGuest(String name) {
-        return name.startsWith(GUEST) || name.endsWith(BASE);
+        return name.startsWith(GUEST) || name.endsWith(BASE) || name.endsWith(BASE + ".arriving");
     }
 
     /** A mapping's line is {@code begin-end rights offset device inode name}; lines about it follow, {@code Pss: 4 kB} among them. */

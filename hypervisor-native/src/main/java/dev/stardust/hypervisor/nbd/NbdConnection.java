@@ -1,7 +1,6 @@
 package dev.stardust.hypervisor.nbd;
 
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.UnixSocket;
+import dev.stardust.hypervisor.libc.LocalListener;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,7 +20,7 @@ final class NbdConnection {
 
     private final NbdServer server;
     private final int number;
-    private final int fd;
+    private final LocalListener.Connection socket;
     private final long sinceNanos = System.nanoTime();
     private final SocketInput input;
     private final SocketOutput output;
@@ -45,12 +44,12 @@ final class NbdConnection {
     private boolean closed;
 
     /** Takes over a connection whose calls wait. */
-    NbdConnection(NbdServer server, int number, int fd) {
+    NbdConnection(NbdServer server, int number, LocalListener.Connection socket) {
         this.server = server;
         this.number = number;
-        this.fd = fd;
-        input = new SocketInput(fd);
-        output = new SocketOutput(fd);
+        this.socket = socket;
+        input = new SocketInput(socket);
+        output = new SocketOutput(socket);
     }
 
     /** Begins with the handshake. */
@@ -128,7 +127,7 @@ final class NbdConnection {
             last = threads == 0;
             if (last) {
                 closed = true;
-                Libc.C.close(fd);
+                socket.close();
                 input.close();
             }
         }
@@ -155,8 +154,7 @@ final class NbdConnection {
     /** Ends the connection, whatever is under way; its threads end soon. */
     synchronized void hangUp() {
         if (!closed) {
-            UnixSocket.endReading(fd);
-            UnixSocket.endWriting(fd);
+            socket.hangUp();
         }
     }
 }

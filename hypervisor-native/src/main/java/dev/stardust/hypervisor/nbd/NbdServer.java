@@ -1,12 +1,8 @@
 package dev.stardust.hypervisor.nbd;
 
-import dev.stardust.hypervisor.libc.Epoll;
-import dev.stardust.hypervisor.libc.Errno;
-import dev.stardust.hypervisor.libc.EventFd;
-import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.LocalListener;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.Threads;
-import dev.stardust.hypervisor.libc.UnixSocket;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,9 +39,7 @@ public final class NbdServer implements AutoCloseable {
     private final long answerLimitMs;
     private final RequestGate gate = new RequestGate();
     private final TransferPool transfers = new TransferPool();
-    private final int listener;
-    private final Epoll epoll = new Epoll(1);
-    private final EventFd wake = new EventFd();
+    private final LocalListener listener;
     private final Thread acceptor;
     private final Set<NbdConnection> connections = new HashSet<>();
     private volatile boolean closed;
@@ -77,15 +71,7 @@ public final class NbdServer implements AutoCloseable {
         this.exports = List.copyOf(exports);
         this.answerLimitMs = answerLimitMs;
         handshakeLimitNanos = TimeUnit.MILLISECONDS.toNanos(handshakeLimitMs);
-        try {
-            listener = UnixSocket.listen(path, MAX_CLIENTS);
-        } catch (RuntimeException e) {
-            epoll.close();
-            wake.close();
-            throw e;
-        }
-        epoll.add(listener, 0);
-        epoll.add(wake.fd(), 0);
+        listener = LocalListener.at(path, MAX_CLIENTS);
         acceptor = new Thread(null, this::acceptAll, "nbd-accept", STACK_BYTES);
         acceptor.setDaemon(true);
         acceptor.start();
@@ -94,12 +80,13 @@ public final class NbdServer implements AutoCloseable {
     private void acceptAll() {
         int number = 0;
         while (!closed) {
-            epoll.await(hangUpLate() ? LATE_CHECK_MS : -1);
-            int fd = UnixSocket.accept(listener);
-            if (fd >= 0) {
-                welcome(fd, number++);
-            } else if (fd != -Errno.EAGAIN && fd != -Errno.EINTR) {
-                LOG.warn("cannot take a client at {}: {}", path, Errno.text(-fd));
+            try {
+                LocalListener.Connection client = listener.accept(hangUpLate() ? LATE_CHECK_MS : -1);
+                if (client != null) {
+                    welcome(client, number++);
+                }
+            } catch (IOException e) {
+                LOG.warn("cannot take a client at {}: {}", path, e.getMessage());
                 LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
             }
         }
@@ -119,14 +106,13 @@ public final class NbdServer implements AutoCloseable {
         return some;
     }
 
-    private synchronized void welcome(int fd, int number) {
+    private synchronized void welcome(LocalListener.Connection client, int number) {
         if (closed || connections.size() == MAX_CLIENTS) {
             LOG.warn("refused a client at {}: there are {}", path, connections.size());
-            Libc.C.close(fd);
+            client.close();
             return;
         }
-        UnixSocket.makeBlocking(fd);
-        NbdConnection connection = new NbdConnection(this, number, fd);
+        NbdConnection connection = new NbdConnection(this, number, client);
         connections.add(connection);
         connection.start();
     }
@@ -214,11 +200,9 @@ public final class NbdServer implements AutoCloseable {
             closed = true;
             notifyAll();
         }
-        wake.signal();
+        listener.wake();
         Threads.join(acceptor);
-        Libc.C.close(listener);
-        epoll.close();
-        wake.close();
+        listener.close();
         try {
             Files.deleteIfExists(path);
         } catch (IOException e) {

@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.nbd;
 
-import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.io.IOException;
+import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -190,7 +190,8 @@ final class RequestServer implements AutoCloseable {
     private void writeZeroes() throws IOException {
         if (request.length() > 0 && request.has(Nbd.CMD_FLAG_NO_HOLE)) {
             transfer = server.transfers().take();
-            Libc.C.memset(transfer.address(Transfer.DATA), 0, Math.min(request.length(), Transfer.DATA_BYTES));
+            UnsafeApi.setMemory(
+                    transfer.address(Transfer.DATA), Math.min(request.length(), Transfer.DATA_BYTES), (byte) 0);
             for (long done = 0; done < request.length(); done += Transfer.DATA_BYTES) {
                 int length = (int) Math.min(Transfer.DATA_BYTES, request.length() - done);
                 backend.write(request.offset() + done, transfer.address(Transfer.DATA), length);

@@ -1,9 +1,8 @@
 package dev.stardust.hypervisor.nbd;
 
-import dev.stardust.hypervisor.libc.Errno;
-import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.LocalListener;
 import dev.stardust.hypervisor.libc.MappedMemory;
-import dev.stardust.hypervisor.libc.UnixSocket;
+import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -14,14 +13,14 @@ final class SocketInput implements AutoCloseable {
     /** Most bytes that are read ahead, and that {@link #await} can have at hand. */
     static final int CAPACITY = 64 << 10;
 
-    private final int fd;
+    private final LocalListener.Connection socket;
     private final MappedMemory memory = MappedMemory.anonymous(CAPACITY);
     private final UnsafeBuffer buffer = new UnsafeBuffer(memory.address(), CAPACITY);
     private int at;
     private int end;
 
-    SocketInput(int fd) {
-        this.fd = fd;
+    SocketInput(LocalListener.Connection socket) {
+        this.socket = socket;
     }
 
     /** Waits until that many bytes are at hand, at most {@link #CAPACITY}; false when the client sends no more. */
@@ -32,7 +31,7 @@ final class SocketInput implements AutoCloseable {
             at = 0;
         }
         while (end - at < length) {
-            long received = receive(memory.address() + end, CAPACITY - end);
+            long received = socket.receive(memory.address() + end, CAPACITY - end);
             if (received <= 0) {
                 return false;
             }
@@ -66,9 +65,9 @@ final class SocketInput implements AutoCloseable {
     /** Fills memory with what comes next; false when the client sends no more before. */
     boolean read(long address, int length) {
         int done = Math.min(length, end - at);
-        Libc.C.memcpy(address, memory.address() + take(done), done);
+        UnsafeApi.copyMemory(memory.address() + take(done), address, done);
         while (done < length) {
-            long received = receive(address + done, length - done);
+            long received = socket.receive(address + done, length - done);
             if (received <= 0) {
                 return false;
             }
@@ -95,14 +94,6 @@ final class SocketInput implements AutoCloseable {
         int from = at;
         at += length;
         return from;
-    }
-
-    private long receive(long address, long length) {
-        long received = UnixSocket.receive(fd, address, length);
-        while (received == -Errno.EINTR) {
-            received = UnixSocket.receive(fd, address, length);
-        }
-        return received;
     }
 
     @Override

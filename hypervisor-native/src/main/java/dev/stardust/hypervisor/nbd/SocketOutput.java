@@ -1,18 +1,17 @@
 package dev.stardust.hypervisor.nbd;
 
-import dev.stardust.hypervisor.libc.Errno;
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.UnixSocket;
+import dev.stardust.hypervisor.libc.LocalListener;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
+import org.agrona.BufferUtil;
 
 /** Sends to a client over a blocking socket. What belongs together is sent under this object's lock. */
 final class SocketOutput {
-    private final int fd;
+    private final LocalListener.Connection socket;
     private volatile boolean sending;
 
-    SocketOutput(int fd) {
-        this.fd = fd;
+    SocketOutput(LocalListener.Connection socket) {
+        this.socket = socket;
     }
 
     /** Sends all of it; false when the client is gone. Allocates nothing. */
@@ -21,11 +20,11 @@ final class SocketOutput {
         try {
             long done = 0;
             while (done < length) {
-                long sent = UnixSocket.send(fd, address + done, length - done);
-                if (sent < 0 && sent != -Errno.EINTR) {
+                long sent = socket.send(address + done, length - done);
+                if (sent < 0) {
                     return false;
                 }
-                done += Math.max(0, sent);
+                done += sent;
             }
             return true;
         } finally {
@@ -37,7 +36,7 @@ final class SocketOutput {
     boolean send(ByteBuffer written) {
         ByteBuffer copy = ByteBuffer.allocateDirect(written.position()).put(written.flip());
         try {
-            return send(Libc.address(copy), copy.capacity());
+            return send(BufferUtil.address(copy), copy.capacity());
         } finally {
             Reference.reachabilityFence(copy);
         }

@@ -29,6 +29,8 @@ final class BundleRun {
     private String shown;
     private String key;
 
+    private int seenRunning;
+
     /** Whether that names one; an address may have a query behind it. */
     static boolean isNamedBy(String word) {
         return word.endsWith(SUFFIX) || (word.contains(SUFFIX + "?") && BundleFile.isOnWeb(word));
@@ -58,7 +60,14 @@ final class BundleRun {
                                 secrets,
                                 ApiClient.JSON.valueToTree(vm)),
                         checked.vm(),
-                        state -> {})));
+                        this::tellEarly)));
+    }
+
+    /** The first such plan may be the job's last word. */
+    private void tellEarly(Plan soFar) {
+        if (soFar.vms() != null && ++seenRunning == 2) {
+            System.err.println("stardust: its VM runs; the rest of " + shown + " is still being read");
+        }
     }
 
     /** Keeps it as a snapshot; gives that one's name. */

@@ -63,6 +63,12 @@ final class NodeCommand {
         private String fastBoot;
 
         @Option(
+                names = "--lazy-from-mib",
+                paramLabel = "N|off",
+                description = "from what size on VMs start before their saved memory or file is all here (default 256)")
+        private String lazyFromMib;
+
+        @Option(
                 names = "--trusted-only",
                 paramLabel = "on|off",
                 description =
@@ -99,7 +105,7 @@ final class NodeCommand {
 
         @Option(
                 names = "--accel",
-                paramLabel = "auto|tcg|kvm|hvf",
+                paramLabel = "auto|tcg|kvm|hvf|whpx",
                 description = "what QEMU runs guests' code on (default auto: KVM where that runs Linux, else tcg)")
         private String accel;
 
@@ -152,6 +158,7 @@ final class NodeCommand {
             add(args, "--zstd-level", zstdLevel);
             add(args, "--mtu", mtu);
             add(args, "--fast-boot", fastBoot);
+            add(args, "--lazy-from-mib", lazyFromMib);
             add(args, "--trusted-only", trustedOnly);
             if (insecure) {
                 args.add("--insecure");

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
@@ -29,6 +30,9 @@ final class PassingNode {
     private volatile boolean ended;
 
     PassingNode(PrintWriter err) throws IOException {
+        if (!HostSystem.IS_LINUX) {
+            throw new IOException(HostSystem.needsLinux("a VM without a cluster") + ": start a node first");
+        }
         this.err = err;
         // Disks do not belong into /tmp, which may be memory.
         Path temporary = Path.of(System.getenv().getOrDefault("TMPDIR", "/var/tmp"));

@@ -1,7 +1,10 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.jline.terminal.spi.SystemStream;
+import org.jline.terminal.spi.TerminalProvider;
 
 /** Whether somebody looks on. */
 final class Terminal {
@@ -15,6 +18,9 @@ final class Terminal {
     /** True when a descriptor of this process is a terminal. */
     static boolean isTerminal(int fd) {
         try {
+            if (!HostSystem.IS_LINUX) {
+                return TerminalProvider.load("jni").isSystemStream(SystemStream.values()[fd]);
+            }
             String target =
                     Files.readSymbolicLink(Path.of("/proc/self/fd/" + fd)).toString();
             return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty");

@@ -1,5 +1,6 @@
 package dev.stardust.ops.copy;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.agent.GuestAgent;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -35,6 +36,9 @@ public final class LocalAgent implements AgentCommand.Program {
 
     /** Starts it. */
     public static LocalAgent start(List<String> arguments) throws IOException {
+        if (!HostSystem.IS_LINUX) {
+            throw new IOException(HostSystem.needsLinux("this copy") + ": send a tar through 'stardust exec -i'");
+        }
         URL resource = GuestAgent.class.getResource("stardust-agent");
         if (resource == null) {
             throw new IOException("the guest's agent is missing in this installation: build it again");

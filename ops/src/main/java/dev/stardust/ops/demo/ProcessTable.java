@@ -45,7 +45,7 @@ public final class ProcessTable {
     }
 
     /** Ids of processes whose program's name begins with {@code program} and that work in {@code folder}. */
-    static List<Integer> inFolder(String program, Path folder) {
+    public static List<Integer> inFolder(String program, Path folder) {
         List<Integer> found = new ArrayList<>();
         for (int pid : pids()) {
             if (isInFolder(pid, program, folder)) {

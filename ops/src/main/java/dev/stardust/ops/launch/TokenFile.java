@@ -2,12 +2,11 @@ package dev.stardust.ops.launch;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 
@@ -22,9 +21,7 @@ public final class TokenFile {
         if (!Files.exists(file)) {
             create(file);
         }
-        var permissions = Files.getPosixFilePermissions(file);
-        if (permissions.contains(PosixFilePermission.OTHERS_READ)
-                || permissions.contains(PosixFilePermission.GROUP_READ)) {
+        if (OwnerOnly.isExposed(file)) {
             throw new ClusterException(ErrorCode.REFUSED, "others may read the API token: chmod 600 " + file);
         }
         String token = Files.readString(file).strip();
@@ -40,10 +37,7 @@ public final class TokenFile {
         byte[] secret = new byte[TOKEN_BYTES];
         new SecureRandom().nextBytes(secret);
         Path beside = Files.createTempFile(
-                Files.createDirectories(file.toAbsolutePath().getParent()),
-                "token-",
-                ".new",
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+                Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());
         Files.writeString(beside, HexFormat.of().formatHex(secret));
         Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
     }

@@ -24,6 +24,7 @@ import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.cluster.stream.StreamTransport;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.KvmProof;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.migration.actor.HostDriver;
@@ -41,6 +42,7 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
@@ -202,7 +204,8 @@ public final class Member implements AutoCloseable {
                 hypervisors.qemu().why());
         network.keep(hypervisors.kvm().usable()); // QEMU has a NAT of its own.
         VmDisks disks = new VmDisks(data, store, ringTier, shared, arrivals, firstReads);
-        vmHost = new LocalVmHost(data, ringTier, disks, workers, network, hypervisors, boots, blocking);
+        LazyMemories lazy = opening(new LazyMemories(ringTier, firstReads, workers, settings.lazyFromBytes()));
+        vmHost = new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking);
         saver = new ChunkBaseSaver(data, chunks, vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
         vmHost.removeLeftovers(running);
@@ -238,6 +241,9 @@ public final class Member implements AutoCloseable {
     private SharedDisks sharedDisks(Path data) {
         long limitBytes = (long) settings.sharedMemoryMib() << 20;
         try {
+            if (!HostSystem.IS_LINUX) {
+                throw new IOException(HostSystem.needsLinux("that"));
+            }
             Path folder = opening(SharedFolder.make(data, SHARED_MEMORY)).path();
             return opening(new SharedDisks(folder, store, limitBytes));
         } catch (IOException e) {
@@ -249,6 +255,8 @@ public final class Member implements AutoCloseable {
     private WorkerSettings workerSettings() {
         if (!settings.confine()) {
             LOG.warn("--confine off: a guest that breaks out of its VM can do whatever this node can");
+        } else if (!HostSystem.IS_LINUX) {
+            LOG.warn("workers are not confined on this system, and guests reach no network: see docs/platforms.md");
         }
         return WorkerSettings.of(
                         settings.data().resolve("workers"),

@@ -2,6 +2,7 @@ package dev.stardust.ops.member;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +36,8 @@ enum Nat {
 
     /** Whether it is passt in this process. */
     boolean isPasst() throws IOException {
-        return isPasst(Files.readString(Path.of("/proc/self/status")), Files.exists(Path.of("/dev/net/tun")));
+        return !HostSystem.IS_LINUX
+                || isPasst(Files.readString(Path.of("/proc/self/status")), Files.exists(Path.of("/dev/net/tun")));
     }
 
     boolean isPasst(String status, boolean taps) {

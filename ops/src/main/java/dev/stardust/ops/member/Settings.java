@@ -5,13 +5,13 @@ import dev.stardust.chunk.oci.Registries;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.stream.DatagramSize;
+import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Locale;
@@ -40,6 +40,7 @@ import java.util.stream.Collectors;
  * @param mtu the largest IP packets that other nodes can be sent
  * @param fastBoot whether VMs go on from where others like them booted to
  * @param trustedOnly whether VMs start only from files that somebody signed whom this node trusts
+ * @param lazyFromBytes from what size on VMs start before their saved memory or their file is all here
  */
 public record Settings(
         Path data,
@@ -58,7 +59,8 @@ public record Settings(
         int zstdLevel,
         int mtu,
         boolean fastBoot,
-        boolean trustedOnly) {
+        boolean trustedOnly,
+        long lazyFromBytes) {
     private static final Set<String> FLAGS = Set.of(
             "--data",
             "--name",
@@ -78,6 +80,7 @@ public record Settings(
             "--zstd-level",
             "--mtu",
             "--fast-boot",
+            "--lazy-from-mib",
             "--trusted-only");
     static final int DEFAULT_PORT_BASE = 7700;
     private static final int MAX_PORT_BASE = 65_535 - 3;
@@ -125,7 +128,12 @@ public record Settings(
                         value(flags, environment, file, "--port-base", Integer.toString(DEFAULT_PORT_BASE))),
                 number(
                         "--memory-mib",
-                        value(flags, environment, file, "--memory-mib", Long.toString(machineMemoryMib() * 3 / 4))),
+                        value(
+                                flags,
+                                environment,
+                                file,
+                                "--memory-mib",
+                                Long.toString(HostFacts.HERE.memoryMib() * 3 / 4))),
                 Path.of(value(
                         flags,
                         environment,
@@ -144,7 +152,12 @@ public record Settings(
                                 Long.toString(MIGRATION.downtimeLimitMs()))),
                 number(
                         "--shared-memory-mib",
-                        value(flags, environment, file, "--shared-memory-mib", Long.toString(machineMemoryMib() / 8))),
+                        value(
+                                flags,
+                                environment,
+                                file,
+                                "--shared-memory-mib",
+                                Long.toString(HostFacts.HERE.memoryMib() / 8))),
                 hypervisor(value(flags, environment, file, "--hypervisor", "auto")),
                 accelerator(value(flags, environment, file, "--accel", "auto")),
                 new Registries(
@@ -153,7 +166,8 @@ public record Settings(
                 level(value(flags, environment, file, "--zstd-level", Integer.toString(ChunkCodec.DEFAULT_LEVEL))),
                 number("--mtu", value(flags, environment, file, "--mtu", Integer.toString(DatagramSize.USUAL_MTU))),
                 onOrOff("--fast-boot", value(flags, environment, file, "--fast-boot", "on")),
-                onOrOff("--trusted-only", value(flags, environment, file, "--trusted-only", "off")));
+                onOrOff("--trusted-only", value(flags, environment, file, "--trusted-only", "off")),
+                lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")));
     }
 
     /** What {@code node.yaml} may set: all but where it lies. */
@@ -174,9 +188,15 @@ public record Settings(
     private static Accelerator accelerator(String text) {
         return switch (text) {
             case "auto" -> null;
-            case "tcg", "kvm", "hvf" -> Accelerator.valueOf(text.toUpperCase(Locale.ROOT));
-            default -> throw usage("--accel must be auto, tcg, kvm or hvf, not '" + text + "'");
+            case "tcg", "kvm", "hvf", "whpx" -> Accelerator.valueOf(text.toUpperCase(Locale.ROOT));
+            default -> throw usage("--accel must be auto, tcg, kvm, hvf or whpx, not '" + text + "'");
         };
+    }
+
+    private static long lazyFrom(String text) {
+        return text.equals("off") || text.equals("false")
+                ? Long.MAX_VALUE
+                : (long) number("--lazy-from-mib, if not off,", text) << 20;
     }
 
     private static int level(String text) {
@@ -257,16 +277,6 @@ public record Settings(
         } catch (UnknownHostException e) {
             return "host";
         }
-    }
-
-    /** The machine's memory. */
-    private static long machineMemoryMib() throws IOException {
-        for (String line : Files.readAllLines(Path.of("/proc/meminfo"))) {
-            if (line.startsWith("MemTotal:")) {
-                return Long.parseLong(line.replaceAll("\\D", "")) / 1024;
-            }
-        }
-        throw new IOException("/proc/meminfo has no MemTotal");
     }
 
     private static ClusterException usage(String message) {

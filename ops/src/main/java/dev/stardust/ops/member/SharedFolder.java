@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.WorkerRuntime;
 import java.io.IOException;
@@ -7,7 +8,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HexFormat;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
@@ -47,8 +47,7 @@ public final class SharedFolder implements AutoCloseable {
             empty(folder);
         } else {
             FileTree.delete(folder);
-            Files.createDirectory(
-                    folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            Files.createDirectory(folder, OwnerOnly.folder());
         }
         Files.writeString(folder.resolve(OWNER), data.toString());
         return new SharedFolder(link, folder);

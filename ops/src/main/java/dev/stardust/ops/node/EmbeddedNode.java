@@ -6,6 +6,7 @@ import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.worker.InProcessWorkers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -55,6 +56,11 @@ public final class EmbeddedNode implements AutoCloseable {
             named.put(words[i], List.of(words[i + 1]));
         }
         return service.routes().ask(operation, Call.of(body, named));
+    }
+
+    /** What the registry of its cluster says. */
+    public Catalog catalog() {
+        return service.member().catalog();
     }
 
     NodeService service() {

@@ -24,6 +24,7 @@ import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.BundleIntake;
 import dev.stardust.vm.bundle.BundleKey;
+import dev.stardust.vm.bundle.BundleSupply;
 import dev.stardust.vm.bundle.ChunkBatch;
 import dev.stardust.vm.bundle.PackedVm;
 import dev.stardust.vm.bundle.Signer;
@@ -41,14 +42,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /** VMs on their way into files and out of them. Who asks writes the files: keys to sign with and passwords never come here. */
 final class BundleRoutes {
     private static final int MOST_DOWNLOADS = 4;
 
+    /** A web server is taken to be so much slower than a disk. */
+    private static final int WEB_DIVISOR = 8;
+
     private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
+    private final AsyncPermits files = new AsyncPermits(MOST_DOWNLOADS);
     private final BundleIntake forRuns = new BundleIntake();
     private final Settings settings;
     private final UploadFolder uploads;
@@ -145,11 +149,10 @@ final class BundleRoutes {
                 }));
     }
 
-    /** A web server may take long, and keeps none of the threads that VMs are started by. */
+    /** It may take long, and keeps none of the threads that VMs are started by. */
     private <T> CompletionStage<T> reading(String where, FileWork<T> work) {
-        return !BundleFile.isOnWeb(where)
-                ? node.get().withFiles(work)
-                : downloads.run(() -> CompletableFuture.supplyAsync(() -> FileWork.done(work), download -> {
+        return (BundleFile.isOnWeb(where) ? downloads : files)
+                .run(() -> CompletableFuture.supplyAsync(() -> FileWork.done(work), download -> {
                     Thread thread = new Thread(download, "bundle-download");
                     thread.setDaemon(true);
                     thread.start();
@@ -182,39 +185,58 @@ final class BundleRoutes {
                 request.path(), request.root(), request.key(), request.trustedOnly(), request.secrets(), null);
         ObjectNode vm =
                 request.vm() instanceof ObjectNode given ? given.deepCopy() : JsonNodeFactory.instance.objectNode();
-        String wanted = vm.path("name").asText(null);
-        return taken(
-                        source,
-                        forRuns,
-                        (picture, name) -> {
-                            SnapshotRoutes.requireNewNodes(picture);
-                            SnapshotRoutes.requireFree(picture, wanted == null ? name : wanted);
-                            if (vm.hasNonNull("host")) {
-                                picture.hostNamed(vm.path("host").asText());
-                            }
-                        },
-                        job)
-                .thenCompose(moment -> {
-                    String name = moment.spec().name();
-                    if (!vm.hasNonNull("name")) {
-                        vm.put("name", name);
-                    }
-                    return deployments.run(vm.put("base", name), moment, job);
-                })
+        return opened(source, bundle -> run(bundle, vm, job))
+                .thenCompose(started -> started)
                 .thenApplyAsync(
                         plan -> forgotten(request.path(), plan), node.get().blocking());
+    }
+
+    private CompletionStage<Plan> run(Opened bundle, ObjectNode wanted, Job job) throws IOException {
+        Member member = node.get();
+        Picture picture = bundle.picture();
+        ResolvedSpec packed = bundle.vm().vm();
+        String name = wanted.path("name").asText(packed.name());
+        SnapshotRoutes.requireNewNodes(picture);
+        SnapshotRoutes.requireFree(picture, name);
+        if (wanted.hasNonNull("host")) {
+            picture.hostNamed(wanted.path("host").asText());
+        }
+        wanted.put("name", name).put("base", packed.name());
+        String root = bundle.file().root();
+        boolean trusted = bundle.file().signerOf(signers()) != null;
+        if (forRuns.knows(root, bundle.vm()) || !startsEarly(bundle, trusted)) {
+            forRuns.take(root, bundle.contents(), bundle.vm(), member.chunks().tier(), job::progress);
+            return deployments.run(wanted, bundle.moment(), job);
+        }
+        try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), member.chunks())) {
+            supply.offer(trusted);
+            CompletionStage<Plan> started = new EarlyRun(member, picture, name, packed, job)
+                    .beside(supply, deployments.run(wanted, bundle.moment(), job));
+            forRuns.note(root, bundle.vm());
+            return started;
+        }
+    }
+
+    /** What other hosts have is not known here, and a stranger's VM must not read it by naming it. */
+    private boolean startsEarly(Opened bundle, boolean trusted) {
+        long leastBytes =
+                settings.lazyFromBytes() / (BundleFile.isOnWeb(bundle.file().toString()) ? WEB_DIVISOR : 1);
+        return bundle.contents().rawBytes() >= leastBytes
+                && (trusted || bundle.picture().all(Kind.HOSTS).size() == 1);
     }
 
     private CompletionStage<Named> importSnapshot(Bundles.Import request, Job job) {
         if (request.name() != null) {
             Names.require("a snapshot", request.name());
         }
-        return taken(
-                        request,
-                        new BundleIntake(), // All of it: also to hosts that lack their copies.
-                        (picture, name) ->
-                                SnapshotDesk.requireNew(picture, request.name() == null ? name : request.name()),
-                        job)
+        return opened(request, bundle -> {
+                    SnapshotDesk.requireNew(
+                            bundle.picture(),
+                            request.name() == null ? bundle.vm().vm().name() : request.name());
+                    // All of it: also to hosts that lack their copies.
+                    bundle.contents().copy(bundle.vm(), node.get().chunks().tier(), job::progress);
+                    return bundle.moment();
+                })
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
                     return node.get().catalog().change("naming snapshot " + name, picture -> {
@@ -237,13 +259,18 @@ final class BundleRoutes {
         return answer;
     }
 
-    /**
-     * Brings what is in a file into the cluster; nothing names it yet.
-     *
-     * @param room refuses at once what could get no name afterwards; it is told the VM's own
-     */
-    private CompletionStage<SnapshotEntry> taken(
-            Bundles.Import request, BundleIntake intake, BiConsumer<Picture, String> room, Job job) {
+    /** A file that may be taken, and its VM as this cluster can have it. */
+    private record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
+        SnapshotEntry moment() {
+            return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
+        }
+    }
+
+    private interface Use<T> {
+        T of(Opened bundle) throws IOException;
+    }
+
+    private <T> CompletionStage<T> opened(Bundles.Import request, Use<T> use) {
         Member member = node.get();
         String path = readable(request.path());
         return member.catalog()
@@ -253,11 +280,9 @@ final class BundleRoutes {
                         requireTrust(file, request);
                         BundleContents contents = contents(file, request.key());
                         PackedVm packed = contents.vm();
-                        room.accept(picture, packed.vm().name());
                         PackedVm vm =
                                 withSecrets(goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
-                        intake.take(file.root(), contents, vm, member.chunks().tier(), job::progress);
-                        return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
+                        return use.of(new Opened(picture, file, contents, vm));
                     }
                 }));
     }

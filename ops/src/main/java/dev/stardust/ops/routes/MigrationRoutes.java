@@ -28,6 +28,11 @@ import java.util.function.Supplier;
 final class MigrationRoutes {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+
+    /** Until the last round; who waits for the end is to hear of it at once. */
+    private static final Duration LOOK_IN_ROUNDS = Duration.ofMillis(50);
+
+    private static final Duration LOOK_AT_END = Duration.ofMillis(10);
     private static final int UNANSWERED_LIMIT = 300;
 
     private final Supplier<Member> node;
@@ -89,7 +94,7 @@ final class MigrationRoutes {
             Migration soFar = describe(progress);
             job.partial(soFar);
             if (!progress.ended()) {
-                return Hosts.later(LOOK_EVERY, () -> look(0));
+                return Hosts.later(progress.last() ? LOOK_AT_END : LOOK_IN_ROUNDS, () -> look(0));
             }
             if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
                 throw new ClusterException(

@@ -78,6 +78,8 @@ public final class Leader {
     }
 
     private CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener, int unanswered) {
+        // A scheduler of an older version answers at once.
+        CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
         return hosts.<Scheduler.Command, Progress>ask(
                         decision.host(),
                         Scheduler.NAME,
@@ -101,7 +103,7 @@ public final class Leader {
                         return CompletableFuture.<Void>completedFuture(null);
                     }
                     listener.accept(progress);
-                    return Hosts.later(FOLLOW_EVERY, () -> follow(decision, listener, 0));
+                    return due.thenCompose(now -> follow(decision, listener, 0));
                 })
                 .thenCompose(stage -> stage);
     }

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -40,6 +41,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     public static final String NAME = "scheduler";
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
+    private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
     /** Wishes of which it is known what became of them. */
     private static final int REMEMBERED = 200;
@@ -104,6 +106,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Over(Planned planned, Throwable failure) implements Command {}
 
+    private record Due(Follow follow) implements Command {}
+
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
@@ -112,6 +116,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     /** The VMs of each wish that is being seen through. */
     private final Map<String, Set<String>> busy = new HashMap<>();
+
+    /** Who hears of an end as soon as it comes, or else how far it is. */
+    private final Set<Follow> followers = new HashSet<>();
 
     private boolean deciding;
 
@@ -141,6 +148,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Told.class, this::onTold)
                 .onMessage(Over.class, this::onOver)
                 .onMessage(Follow.class, this::onFollow)
+                .onMessage(Due.class, this::onDue)
                 .onMessage(Tidy.class, this::onTidy)
                 .onMessage(Ended.class, this::onEnded)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
@@ -244,6 +252,11 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         busy.remove(planned.id());
         if (planned.wish().isLong()) {
             note(planned.id(), known.get(planned.id()).ended(over.failure()));
+            followers.stream()
+                    .filter(one -> one.id().equals(planned.id()))
+                    .map(Due::new)
+                    .toList()
+                    .forEach(this::onDue);
         } else {
             known.remove(planned.id());
             planned.wish().replyTo().tell(over.failure() == null ? decided(planned) : Decided.refused(over.failure()));
@@ -272,7 +285,24 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private Behavior<Command> onFollow(Follow m) {
-        m.replyTo().tell(known.getOrDefault(m.id(), new Progress(false, false, 0, 0, null, "")));
+        Progress now = known.get(m.id());
+        if (now == null || now.ended()) {
+            answer(m);
+        } else {
+            followers.add(m);
+            getContext().scheduleOnce(HOLD_FOLLOWER, getContext().getSelf(), new Due(m));
+        }
         return this;
+    }
+
+    private Behavior<Command> onDue(Due due) {
+        if (followers.remove(due.follow())) {
+            answer(due.follow());
+        }
+        return this;
+    }
+
+    private void answer(Follow m) {
+        m.replyTo().tell(known.getOrDefault(m.id(), new Progress(false, false, 0, 0, null, "")));
     }
 }

@@ -1,12 +1,15 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.hypervisor.libc.HostFacts;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
@@ -37,22 +40,22 @@ final class BootKey {
     /** That of a VM; empty if it sees what is its own, such as its volumes or its address. */
     static Optional<String> of(ResolvedSpec spec, Hypervisors hypervisors) throws IOException {
         ImageLinux linux = spec.linux();
+        boolean qemu = linux != null && hypervisors.choose(spec) == Hypervisor.QEMU;
         if (spec.base() != null
+                || !HostSystem.IS_LINUX
                 || linux == null
                 || !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
                 || linux.initrd() != null
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
                 || spec.extras().mounts()
                 || spec.extras().cd() != null
-                || hypervisors.choose(spec) != Hypervisor.QEMU
-                // With KVM a guest may see the host's own processor, and boots in no time.
-                || hypervisors.qemu().accelerator() != Accelerator.TCG
+                || (!qemu && LinuxWords.hasOwnAddress(spec))
                 || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {
             return Optional.empty();
         }
         Seen seen = new Seen(
                 VERSION,
-                hypervisors.qemu().machine(),
+                machine(qemu, hypervisors.qemu()),
                 spec.memoryMib(),
                 spec.cpus(),
                 linux.kernel().manifest(),
@@ -65,5 +68,14 @@ final class BootKey {
                 spec.extras());
         return Optional.of(
                 Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
+    }
+
+    /** A guest that is not emulated sees the host's processor, and what the host's kernel offers of it. */
+    private static String machine(boolean ofQemu, QemuSupport qemu) throws IOException {
+        if (ofQemu && qemu.accelerator() == Accelerator.TCG) {
+            return qemu.machine();
+        }
+        return (ofQemu ? qemu.machine() : "kvm") + "/" + System.getProperty("os.version") + "/"
+                + HostFacts.HERE.processor();
     }
 }

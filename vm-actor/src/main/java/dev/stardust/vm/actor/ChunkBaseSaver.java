@@ -21,6 +21,7 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
@@ -105,6 +106,10 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     @Override
     public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
+        if (!HostSystem.IS_LINUX && (!how.disksAlone() || how.devices() != null)) {
+            return CompletableFuture.completedStage(Saved.failed(HostSystem.needsLinux("to keep a VM's memory")
+                    + ": keep its disks by 'snapshot create --type disk' or 'pack --disk-only', or stop it first"));
+        }
         CompletableFuture<Void> over = new CompletableFuture<>();
         CompletableFuture<Void> before = lineUp(vm.name(), over);
         CompletionStage<Kept> kept = turn(vm.name(), before)
@@ -116,7 +121,8 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 moment.line(),
                                 moment.ready().toCompletableFuture(),
                                 System.nanoTime() + WAIT.toNanos()))
-                .thenCompose(seen -> FrozenDisks.prepare(machine))
+                .thenCompose(seen -> host.memoryArrived(vm.spec()))
+                .thenCompose(here -> FrozenDisks.prepare(machine))
                 // QEMU syncs its disks when it is paused: little is to be left for that.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
                 .thenCompose(flushed -> copied(vm, machine, moment, how));

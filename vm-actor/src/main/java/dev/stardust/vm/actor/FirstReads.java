@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,9 +70,14 @@ public final class FirstReads {
 
     /** A machine is about to start from the disk with that manifest. Returns at once. */
     void starts(ChunkId root) {
+        starts(root, extents -> arrivals.expect(root, extents));
+    }
+
+    /** The same of a saved memory and its pieces; {@code first} hears what others touched first. */
+    void starts(ChunkId root, Consumer<int[]> first) {
         Optional<Entry> known = registry.now().get(key(root));
         if (known.isPresent()) {
-            blocking.execute(() -> expect(root, ChunkId.ofHex(known.get().value())));
+            blocking.execute(() -> expect(root, ChunkId.ofHex(known.get().value()), first));
         } else if (watched.putIfAbsent(root, new LinkedHashSet<>()) == null) {
             CompletableFuture.delayedExecutor(watchMs, TimeUnit.MILLISECONDS, blocking)
                     .execute(() -> keep(root, watched.remove(root)));
@@ -90,7 +96,7 @@ public final class FirstReads {
         }
     }
 
-    private void expect(ChunkId root, ChunkId list) {
+    private void expect(ChunkId root, ChunkId list, Consumer<int[]> first) {
         try {
             byte[] numbers = ring.get().fetch(list);
             int[] extents = new int[numbers.length / Integer.BYTES];
@@ -98,7 +104,7 @@ public final class FirstReads {
                     .order(ByteOrder.LITTLE_ENDIAN)
                     .asIntBuffer()
                     .get(extents);
-            arrivals.expect(root, extents);
+            first.accept(extents);
         } catch (IOException e) {
             LOG.info("what is read first of the disk {} is not known here: {}", root, e.getMessage());
         }

@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.KernelKind;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.qemu.Accelerator;
@@ -31,7 +32,9 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
      */
     public static Hypervisors find(Hypervisor allowed, Supplier<KvmSupport> kvm, Accelerator accelerator) {
         String forbidden = "the node was started with --hypervisor " + allowed.label();
-        KvmSupport found = allowed == Hypervisor.QEMU ? KvmSupport.none(forbidden) : kvm.get();
+        KvmSupport found = allowed == Hypervisor.QEMU
+                ? KvmSupport.none(forbidden)
+                : HostSystem.IS_LINUX ? kvm.get() : KvmSupport.none(HostSystem.needsLinux("KVM"));
         return new Hypervisors(
                 found,
                 allowed == Hypervisor.KVM

@@ -50,13 +50,18 @@ public final class LinuxWords {
                 add(words, "stardust.volumes", "");
             }
         }
-        if (!own.contains(ADDRESS)) {
+        if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);
         }
         // Later words count, and those of whoever runs the VM most.
         add(words, linux.args(), "");
         add(words, own, "");
         return words.toString();
+    }
+
+    /** Whether its user says what its address is. */
+    static boolean hasOwnAddress(ResolvedSpec spec) {
+        return spec.boot().args().contains(ADDRESS);
     }
 
     /** The same words for all that differ in their names alone. */

@@ -6,6 +6,7 @@ import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
@@ -22,9 +23,11 @@ import dev.stardust.vm.worker.WorkerRuntime;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -53,6 +56,7 @@ public final class LocalVmHost implements VmHost {
     private final VmRecords records;
     private final BootFiles bootFiles;
     private final VmBases bases;
+    private final LazyMemories lazy;
     private final VmDisks disks;
     private final VmNetworks networks;
     private final HostFolders folders = new HostFolders();
@@ -84,10 +88,25 @@ public final class LocalVmHost implements VmHost {
             Hypervisors hypervisors,
             SavedBoots boots,
             Executor blocking) {
+        this(data, chunks, disks, LazyMemories.none(chunks), workers, network, hypervisors, boots, blocking);
+    }
+
+    /** One whose VMs may run before all their memory is here. */
+    public LocalVmHost(
+            Path data,
+            RingTier chunks,
+            VmDisks disks,
+            LazyMemories lazy,
+            Workers workers,
+            HostNetwork network,
+            Hypervisors hypervisors,
+            SavedBoots boots,
+            Executor blocking) {
+        this.lazy = lazy;
         vms = data.resolve("vms");
         records = new VmRecords(data.resolve("records"));
         bootFiles = new BootFiles(data.resolve(WorkerRuntime.BOOT), chunks);
-        bases = new VmBases(data.resolve("bases"), chunks);
+        bases = new VmBases(data.resolve("bases"), chunks, lazy);
         this.disks = disks;
         networks = new VmNetworks(network);
         this.hypervisors = hypervisors;
@@ -137,7 +156,7 @@ public final class LocalVmHost implements VmHost {
     private CompletionStage<RemoteMachine> start(VmRecord record) {
         ResolvedSpec spec = record.spec();
         return starts.run(() -> spec.base() == null
-                ? get(() -> create(record, "", true))
+                ? get(() -> create(record, "", Beginning.BOOT))
                         .thenCompose(create -> workers.start(create, strict(create, spec)))
                         .exceptionallyCompose(failure -> run(() -> folders.stop(folder(record.name())))
                                 .thenCompose(done -> CompletableFuture.failedFuture(failure)))
@@ -145,8 +164,12 @@ public final class LocalVmHost implements VmHost {
     }
 
     private CompletionStage<RemoteMachine> goingOn(VmRecord record) {
+        if (!HostSystem.IS_LINUX) {
+            return CompletableFuture.failedStage(
+                    new StateRefusedException(new IOException(HostSystem.needsLinux("saved memory"))));
+        }
         ResolvedSpec spec = record.spec();
-        return incoming(record, "")
+        return waiting(record, "", Beginning.SAVED_STATE)
                 .thenCompose(machine -> restored(machine, spec))
                 .exceptionallyCompose(failure -> {
                     boolean refused = Causes.of(failure) instanceof StateRefusedException;
@@ -173,22 +196,52 @@ public final class LocalVmHost implements VmHost {
 
     @Override
     public CompletionStage<RemoteMachine> incoming(VmRecord record, String tag) {
-        return get(() -> create(record, tag, false))
+        return waiting(record, tag, Beginning.MIGRATION);
+    }
+
+    /** What a machine goes on from. */
+    private enum Beginning {
+        BOOT,
+        SAVED_STATE,
+        MIGRATION
+    }
+
+    private CompletionStage<RemoteMachine> waiting(VmRecord record, String tag, Beginning from) {
+        return get(() -> create(record, tag, from))
                 .thenCompose(create -> workers.create(create, strict(create, record.spec())));
     }
 
-    private CreateMachine create(VmRecord record, String tag, boolean boots) throws IOException {
+    private CreateMachine create(VmRecord record, String tag, Beginning from) throws IOException {
         ResolvedSpec spec = record.spec();
         String vm = record.name();
+        if (!HostSystem.IS_LINUX
+                && (from != Beginning.BOOT
+                        || !spec.extras().folders().isEmpty()
+                        || spec.networks().stream().anyMatch(nic -> nic.bridge() != null))) {
+            throw new IOException(HostSystem.needsLinux("a migration, a bridge or a folder of the host"));
+        }
         Path folder = folder(vm);
         boolean qemu = hypervisors.choose(spec) == Hypervisor.QEMU;
         logBegins.put(vm, Files.exists(log(vm)) ? Files.size(log(vm)) : 0L);
+        if (workers.machine(vm).isEmpty()) {
+            lazy.release(folder);
+            removeSockets(folder);
+        }
         Devices devices = devices(spec, folder, qemu);
         try {
-            return create(record, tag, boots, devices, qemu);
+            return create(record, tag, from, devices, qemu);
         } catch (IOException | RuntimeException e) {
             folders.stop(folder);
             throw e;
+        }
+    }
+
+    /** Those of a worker that was killed: one that may not connect cannot tell them from sockets in use. */
+    private static void removeSockets(Path folder) throws IOException {
+        try (DirectoryStream<Path> sockets = Files.newDirectoryStream(Files.createDirectories(folder), "*.sock")) {
+            for (Path socket : sockets) {
+                Files.deleteIfExists(socket);
+            }
         }
     }
 
@@ -196,7 +249,7 @@ public final class LocalVmHost implements VmHost {
         return folder(vm).resolve(SerialLogs.FILE);
     }
 
-    private CreateMachine create(VmRecord record, String tag, boolean boots, Devices devices, boolean qemu)
+    private CreateMachine create(VmRecord record, String tag, Beginning from, Devices devices, boolean qemu)
             throws IOException {
         ResolvedSpec spec = record.spec();
         String vm = record.name();
@@ -206,8 +259,10 @@ public final class LocalVmHost implements VmHost {
                 record.epoch(),
                 spec.memoryMib(),
                 spec.cpus(),
-                boots ? bootFiles.of(spec, folder, networks.address(vm, devices.nics())) : null,
-                bases.memory(spec),
+                from == Beginning.BOOT ? bootFiles.of(spec, folder, networks.address(vm, devices.nics())) : null,
+                from == Beginning.SAVED_STATE
+                        ? bases.memoryAtOnce(spec, folder, isAlone(devices, spec))
+                        : bases.memory(spec),
                 log(vm).toString(),
                 disks.of(spec, folder),
                 devices,
@@ -235,8 +290,12 @@ public final class LocalVmHost implements VmHost {
     }
 
     private static boolean strict(CreateMachine create, ResolvedSpec spec) {
+        return create.arrives() || isAlone(create.devices(), spec);
+    }
+
+    private static boolean isAlone(Devices devices, ResolvedSpec spec) {
         boolean ownFiles = !spec.extras().volumes().isEmpty();
-        return spec.strict() || create.devices().connects() || ownFiles;
+        return spec.strict() || devices.connects() || ownFiles;
     }
 
     @Override
@@ -313,6 +372,7 @@ public final class LocalVmHost implements VmHost {
         }
         logBegins.remove(vm);
         records.delete(vm);
+        lazy.release(folder(vm));
         FileTree.delete(folder(vm));
         bases.tidy(() -> records.all().values().stream()
                 .map(record -> record.spec().memory())
@@ -349,20 +409,26 @@ public final class LocalVmHost implements VmHost {
      * @param running their names
      */
     public void resume(Set<String> running) throws IOException {
+        Set<String> memories = new HashSet<>();
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
+                memories.add(record.spec().memory());
                 // The node may have died amid a snapshot.
                 workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
                 try {
                     disks.resume(record.spec(), folder(record.name()));
+                    bases.resume(record.spec(), folder(record.name()));
                 } catch (IOException | RuntimeException e) {
-                    LOG.error(
-                            "VM {} gets no more of its disks that is on other hosts: {}",
-                            record.name(),
-                            e.getMessage());
+                    LOG.error("VM {} gets no more of what is on other hosts: {}", record.name(), e.getMessage());
                 }
             }
         }
+        bases.removeLeftovers(memories);
+    }
+
+    /** Completes when all of a VM's memory can be read. */
+    CompletionStage<Void> memoryArrived(ResolvedSpec vm) {
+        return bases.arrived(vm);
     }
 
     /** Makes the map for a layer of a VM's disk whose content below it is that of a manifest; its worker is to be told then. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.ring.RingTier;
@@ -19,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 
 /** What clones begin with: the RAM of their bases, a file each that all of them map, and states. */
 final class VmBases {
@@ -31,17 +33,30 @@ final class VmBases {
     private final Path folder;
     private final RingTier chunks;
 
-    VmBases(Path folder, RingTier chunks) {
+    private final LazyMemories lazy;
+
+    VmBases(Path folder, RingTier chunks, LazyMemories lazy) {
         this.folder = folder;
         this.chunks = chunks;
+        this.lazy = lazy;
     }
 
-    /** The file with the RAM of a VM's base, made when it is not there; null if it has none. */
-    synchronized String memory(ResolvedSpec spec) throws IOException {
+    private Path file(ResolvedSpec spec) {
+        return folder.resolve(spec.memory() + END);
+    }
+
+    /** The file with all the RAM of a VM's base, made when it is not there; null if it has none. */
+    String memory(ResolvedSpec spec) throws IOException {
         if (spec.memory() == null) {
             return null;
         }
-        Path file = folder.resolve(spec.memory() + END);
+        // Whatever keeps it from arriving is met again, and told.
+        arrived(spec).exceptionally(failure -> null).join();
+        return whole(spec);
+    }
+
+    private synchronized String whole(ResolvedSpec spec) throws IOException {
+        Path file = file(spec);
         if (Files.exists(file)) {
             Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
         } else {
@@ -51,29 +66,72 @@ final class VmBases {
         return file.toString();
     }
 
+    /** As {@link #memory}, or a file that is filled while the VM with that folder runs; see {@link LazyMemories#begin}. */
+    String memoryAtOnce(ResolvedSpec spec, Path vm, boolean alone) throws IOException {
+        Path file = file(spec);
+        if (!Files.exists(file)) {
+            Files.createDirectories(folder);
+            if (lazy.begin(ChunkId.ofHex(spec.memory()), file, vm, alone)) {
+                return LazyMemories.arriving(file).toString();
+            }
+        }
+        return memory(spec);
+    }
+
+    /** Completes when all the memory is here that a VM went on from. */
+    CompletableFuture<Void> arrived(ResolvedSpec spec) {
+        return lazy.arrived(file(spec));
+    }
+
+    /** Goes on to bring the memory of a VM that has run on without its node. */
+    void resume(ResolvedSpec spec, Path vm) throws IOException {
+        if (spec.memory() != null) {
+            lazy.resume(ChunkId.ofHex(spec.memory()), file(spec), vm);
+        }
+    }
+
+    /** Deletes what was arriving for none of these memories; before any VM starts. */
+    void removeLeftovers(Set<String> running) throws IOException {
+        for (Path file : files(END + ArrivingFile.END)) {
+            if (!running.contains(id(file))) {
+                ArrivingFile.delete(file);
+            }
+        }
+    }
+
+    private static String id(Path file) {
+        return file.getFileName().toString().split("\\.", 2)[0];
+    }
+
+    private List<Path> files(String end) throws IOException {
+        List<Path> files = new ArrayList<>();
+        if (Files.isDirectory(folder)) {
+            try (DirectoryStream<Path> all = Files.newDirectoryStream(folder, "*" + end)) {
+                all.forEach(files::add);
+            }
+        }
+        return files;
+    }
+
     /**
      * Deletes what no VM here goes on from, but for what was used last: it is made again when it is wanted.
      *
      * @param vms those of this host; asked for only if there is much
      */
     synchronized void tidy(Needed vms) throws IOException {
-        List<Path> files = new ArrayList<>();
-        if (Files.isDirectory(folder)) {
-            try (DirectoryStream<Path> all = Files.newDirectoryStream(folder, "*" + END)) {
-                all.forEach(files::add);
-            }
-        }
+        List<Path> files = files(END);
         if (files.size() <= MOST_UNUSED) {
             return;
         }
         Set<String> needed = vms.memories();
-        files.removeIf(file -> needed.contains(file.getFileName().toString().replace(END, "")));
+        files.removeIf(file -> needed.contains(id(file)));
         Map<Path, FileTime> used = new HashMap<>();
         for (Path file : files) {
             used.put(file, Files.getLastModifiedTime(file));
         }
         files.sort(Comparator.comparing(used::get));
         for (Path old : files.subList(0, Math.max(0, files.size() - MOST_UNUSED))) {
+            ArrivingFile.delete(LazyMemories.arriving(old));
             Files.deleteIfExists(old);
         }
     }

@@ -3,7 +3,7 @@ package dev.stardust.vm.bundle;
 import java.io.Closeable;
 import java.io.IOException;
 
-/** Where a bundle is read from, in any order; {@code toString} names it for people. For one thread. */
+/** Where a bundle is read from, in any order; {@code toString} names it for people. For any thread. */
 interface BundleBytes extends Closeable {
     long size() throws IOException;
 

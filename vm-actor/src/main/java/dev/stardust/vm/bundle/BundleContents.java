@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -122,7 +123,7 @@ public final class BundleContents implements ChunkSource {
 
     /** Puts what a VM is made of somewhere, which may be less than its own. */
     public void copy(PackedVm wanted, ChunkSink sink, Progress progress) throws IOException {
-        copy(needed(wanted), sink, progress);
+        copy(needed(wanted), this, sink, progress);
     }
 
     /**
@@ -136,14 +137,14 @@ public final class BundleContents implements ChunkSource {
                 missing.add(id);
             }
         }
-        copy(missing, tier, progress);
+        copy(missing, this, tier, progress);
     }
 
-    private void copy(Set<ChunkId> needed, ChunkSink sink, Progress progress) throws IOException {
-        long total = needed.stream().mapToLong(id -> rawLength(numbers.get(id))).sum();
+    void copy(Set<ChunkId> needed, ChunkSource from, ChunkSink sink, Progress progress) throws IOException {
+        long total = rawBytes(needed);
         long done = 0;
         for (ChunkId id : needed) {
-            byte[] raw = fetch(id);
+            byte[] raw = from.fetch(id);
             sink.put(id, ByteBuffer.wrap(raw));
             done += raw.length;
             progress.bytes(done, total);
@@ -166,7 +167,11 @@ public final class BundleContents implements ChunkSource {
                 progress);
     }
 
-    private Set<ChunkId> needed(PackedVm wanted) throws IOException {
+    long rawBytes(Collection<ChunkId> ids) {
+        return ids.stream().mapToLong(id -> rawLength(numbers.get(id))).sum();
+    }
+
+    Set<ChunkId> needed(PackedVm wanted) throws IOException {
         try {
             Set<ChunkId> needed = wanted.chunks(this);
             for (ChunkId id : needed) {

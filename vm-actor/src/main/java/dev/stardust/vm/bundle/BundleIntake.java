@@ -21,15 +21,24 @@ public final class BundleIntake {
      */
     public void take(String root, BundleContents contents, PackedVm vm, ChunkTier tier, Progress progress)
             throws IOException {
-        Read bundle = new Read(root, vm.hasMemory());
-        if (read.contains(bundle)) {
+        if (knows(root, vm)) {
             contents.copyMissing(vm, tier, progress);
             return;
         }
         contents.copy(vm, tier, progress);
+        note(root, vm);
+    }
+
+    /** Whether all of it was read before. */
+    public boolean knows(String root, PackedVm vm) {
+        return read.contains(new Read(root, vm.hasMemory()));
+    }
+
+    /** All of it was read. */
+    public void note(String root, PackedVm vm) {
         if (read.size() >= MOST) {
             read.clear();
         }
-        read.add(bundle);
+        read.add(new Read(root, vm.hasMemory()));
     }
 }

@@ -87,7 +87,7 @@ public final class BundleKey {
     }
 
     /** What was sealed under that number; null if it was not, or not with this key. */
-    byte[] open(long number, byte[] sealed) {
+    synchronized byte[] open(long number, byte[] sealed) {
         try {
             return cipher(Cipher.DECRYPT_MODE, number).doFinal(sealed);
         } catch (AEADBadTagException e) {

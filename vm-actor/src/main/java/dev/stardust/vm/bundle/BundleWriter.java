@@ -8,15 +8,14 @@ import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.bundle.BundleFormat.Footer;
 import dev.stardust.vm.bundle.BundleFormat.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 
 /** Writes bundles, from their first byte to the last. */
@@ -58,7 +57,7 @@ public final class BundleWriter {
         AtomicFile.write(target, file -> {
             // Also when the program is told to end.
             file.path().toFile().deleteOnExit();
-            Files.setPosixFilePermissions(file.path(), PosixFilePermissions.fromString("rw-------"));
+            OwnerOnly.make(file.path());
             Header header = options.password() == null ? Header.PLAIN : BundleKey.newHeader();
             BundleKey key = options.password() == null ? null : BundleKey.of(options.password(), header, target);
             new BundleWriter(file, key, options.level()).write(vm, node, header, options.signer(), progress);

@@ -1,6 +1,7 @@
 package dev.stardust.vm.bundle;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -8,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyPair;
@@ -61,7 +61,7 @@ public final class SigningKey {
     }
 
     private void write(Path file) throws IOException {
-        Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.createFile(file, OwnerOnly.file());
         String text = "# Who has this file signs bundles as " + signer.name() + ": keep it to yourself.\n" + PRIVATE
                 + Base64.getEncoder().encodeToString(key.getEncoded()) + "\n" + signer.line() + "\n";
         Files.write(file, text.getBytes(StandardCharsets.US_ASCII));

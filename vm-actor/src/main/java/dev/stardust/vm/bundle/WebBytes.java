@@ -8,6 +8,9 @@ import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -18,6 +21,7 @@ import java.util.regex.Pattern;
 final class WebBytes implements BundleBytes {
     private static final Pattern RANGE = Pattern.compile("(?i)bytes ([0-9]{1,18})-([0-9]{1,18})/([0-9]{1,18})");
     private static final int MOST_AHEAD = 4 << 20;
+    private static final int MOST_WINDOWS = 8;
     private static final int MOST_PORT = 65_535;
     private static final int CONNECT_MS = 10_000;
     private static final int READ_MS = 15_000;
@@ -28,14 +32,20 @@ final class WebBytes implements BundleBytes {
     private static final long REST_NS = TimeUnit.MILLISECONDS.toNanos(300);
 
     private final URI address;
-    private long size = -1;
-    private long beganNs = System.nanoTime();
-    private long windowAt;
-    private byte[] window;
+    private volatile long size = -1;
+
+    /** What came last, newest first: several readers go on, each in its own order. Guarded by itself. */
+    private final Deque<Window> windows = new ArrayDeque<>();
+
+    private record Window(long at, ByteBuffer bytes) {
+        long end() {
+            return at + bytes.limit();
+        }
+    }
 
     WebBytes(String typed) throws IOException {
         address = parse(typed);
-        window = fetch(0, BundleFormat.HEADER_BYTES);
+        window(0, BundleFormat.HEADER_BYTES, System.nanoTime());
     }
 
     private static URI parse(String typed) throws BundleException {
@@ -58,29 +68,47 @@ final class WebBytes implements BundleBytes {
 
     @Override
     public byte[] read(long at, int length) throws IOException {
-        beganNs = System.nanoTime();
+        long beganNs = System.nanoTime();
         byte[] bytes = new byte[length];
         for (int done = 0; done < length; ) {
             long next = at + done;
-            long end = windowAt + window.length;
-            if (next < windowAt || next >= end) {
-                int ahead = next == end ? 2 * window.length : 0;
-                window = fetch(next, Math.min(MOST_AHEAD, Math.max(length - done, ahead)));
-                windowAt = next;
-            }
-            int from = (int) (next - windowAt);
-            int n = Math.min(length - done, window.length - from);
-            System.arraycopy(window, from, bytes, done, n);
+            Window window = window(next, length - done, beganNs);
+            int n = (int) Math.min(length - done, window.end() - next);
+            window.bytes().get((int) (next - window.at()), bytes, done, n);
             done += n;
         }
         return bytes;
     }
 
+    /** One that has the byte there. */
+    private Window window(long at, int wanted, long beganNs) throws IOException {
+        int length = wanted;
+        synchronized (windows) {
+            for (Window known : windows) {
+                if (known.at() <= at && at < known.end()) {
+                    return known;
+                }
+                if (known.end() == at) {
+                    length = Math.max(length, 2 * known.bytes().limit());
+                }
+            }
+            windows.removeIf(known -> known.end() == at);
+        }
+        Window fetched = new Window(at, ByteBuffer.wrap(fetch(at, Math.min(MOST_AHEAD, length), beganNs)));
+        synchronized (windows) {
+            windows.addFirst(fetched);
+            if (windows.size() > MOST_WINDOWS) {
+                windows.removeLast();
+            }
+        }
+        return fetched;
+    }
+
     /** From there on so many bytes, or fewer, but one at least. */
-    private byte[] fetch(long at, int most) throws IOException {
+    private byte[] fetch(long at, int most, long beganNs) throws IOException {
         for (int tried = 1; ; tried++) {
             try {
-                return follow(at, most);
+                return follow(at, most, beganNs);
             } catch (BundleException e) {
                 throw e;
             } catch (ClusterException | IllegalArgumentException e) {
@@ -98,13 +126,13 @@ final class WebBytes implements BundleBytes {
         }
     }
 
-    private byte[] follow(long at, int most) throws IOException {
+    private byte[] follow(long at, int most, long beganNs) throws IOException {
         URI next = address;
         for (int led = 0; led <= MOST_REDIRECTS; led++) {
             HttpURLConnection http = open(next, at, most);
             try {
                 if (!REDIRECTS.contains(http.getResponseCode()) || http.getHeaderField("Location") == null) {
-                    return part(http, at, most);
+                    return part(http, at, most, beganNs);
                 }
                 String to = http.getHeaderField("Location");
                 http.disconnect();
@@ -128,7 +156,7 @@ final class WebBytes implements BundleBytes {
         return http;
     }
 
-    private byte[] part(HttpURLConnection http, long at, int most) throws IOException {
+    private byte[] part(HttpURLConnection http, long at, int most, long beganNs) throws IOException {
         requirePart(http.getResponseCode());
         Matcher range = RANGE.matcher(String.valueOf(http.getHeaderField("Content-Range")));
         long length =

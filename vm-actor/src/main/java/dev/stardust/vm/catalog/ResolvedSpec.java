@@ -423,9 +423,7 @@ public record ResolvedSpec(
 
     /** What it takes of a host's memory on that hypervisor: its guest's RAM and what runs it. */
     public int costMib(Hypervisor on) {
-        // On KVM the agent of a Linux is reached by vsock, which only a worker of its own may have.
-        boolean vsock = on == Hypervisor.KVM && linux != null;
-        boolean ownWorker = strict || vsock || extras.mounts();
+        boolean ownWorker = strict || extras.mounts();
         return memoryMib + Overhead.mib(on, memoryMib, ownWorker);
     }
 

@@ -40,6 +40,11 @@ public interface DeviceKind {
         return false;
     }
 
+    /** The same of one that was {@link #made}. */
+    default boolean connects(JsonNode settings) {
+        return connects();
+    }
+
     /** For a machine of KVM. */
     VirtioDevice ofKvm(JsonNode settings, DeviceSetup setup) throws IOException;
 

@@ -74,9 +74,14 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
 
     /** The same for QEMU. Ports are forwarded when the guest runs: until then another copy of it may hold them. */
     public QemuPart ofQemu(int index) {
+        return ofQemu(index, false);
+    }
+
+    /** As the other; from a network that is {@code closed} the guest reaches nobody, and is reached by its ports alone. */
+    public QemuPart ofQemu(int index, boolean closed) {
         String id = "net-" + index;
         String host = tap == null
-                ? "user,id=" + id + ",ipv6=off"
+                ? "user,id=" + id + ",ipv6=off" + (closed ? ",restrict=on" : "")
                 : "tap,id=" + id + ",ifname=" + tap + ",script=no,downscript=no";
         String guest = "virtio-net-pci,netdev=" + id + ",mac=" + mac + ",host_mtu=" + mtu;
         return QemuPart.of(name(index), "-netdev", host, "-device", guest)

@@ -1,6 +1,7 @@
 package dev.stardust.vm.device;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
@@ -12,6 +13,9 @@ import java.nio.file.Path;
 final class Vsock implements DeviceKind {
     /** Where programs of the host reach the guest's sockets, in its folder. */
     private static final String SOCKET = "vsock.sock";
+
+    /** Has the socket of one that nobody asked for: the host connects to the agent, which any worker may let it. */
+    private static final String FOR_AGENT = "agent";
 
     @Override
     public String name() {
@@ -25,8 +29,11 @@ final class Vsock implements DeviceKind {
 
     @Override
     public JsonNode made(JsonNode wanted, DeviceSite site) {
-        boolean there = !site.ofQemu() && (site.hasAgent() || wanted != null);
-        return there ? TextNode.valueOf(site.folder().resolve(SOCKET).toString()) : null;
+        if (site.ofQemu() || (!site.hasAgent() && wanted == null)) {
+            return null;
+        }
+        String socket = site.folder().resolve(SOCKET).toString();
+        return wanted == null ? JsonNodeFactory.instance.objectNode().put(FOR_AGENT, socket) : TextNode.valueOf(socket);
     }
 
     @Override
@@ -35,8 +42,14 @@ final class Vsock implements DeviceKind {
     }
 
     @Override
+    public boolean connects(JsonNode settings) {
+        return !settings.has(FOR_AGENT);
+    }
+
+    @Override
     public VirtioDevice ofKvm(JsonNode settings, DeviceSetup setup) {
-        return new VsockDevice(VsockDevice.FIRST_GUEST_CID, Path.of(settings.asText()));
+        return new VsockDevice(
+                VsockDevice.FIRST_GUEST_CID, Path.of(settings.path(FOR_AGENT).asText(settings.asText())));
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.stardust.vm.disk;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
@@ -128,46 +129,54 @@ public final class BaseExport {
     private Taken moment(JsonNode args) throws IOException {
         Machine machine = vm.machine();
         long beganNs = System.nanoTime();
-        MachineState state;
+        byte[] state;
         Reply frozen;
         try {
             machine.pause().toCompletableFuture().join();
-            state = stateAndMemory(args, machine);
+            // Elsewhere only disks are asked for, and a state would have all of RAM in it.
+            state = HostSystem.IS_LINUX ? stateAndMemory(args, machine).bytes() : new byte[0];
             frozen = freeze(folder(args));
         } finally {
             machine.resume().toCompletableFuture().join();
         }
-        return new Taken(frozen.layers(), state.bytes(), TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+        return new Taken(frozen.layers(), state, TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
     }
 
     private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
         if (machine instanceof QemuMachine) {
             // Side by side: QEMU's own migration sends RAM first, so to save its devices writes none.
-            CompletableFuture<Void> free = new CompletableFuture<>();
-            CompletableFuture<MachineState> state = free.thenCompose(now -> machine.saveState());
-            writeMemory(args, () -> free.complete(null));
-            free.complete(null);
+            MemoryRounds last = lastRound(args);
+            CompletableFuture<MachineState> state = machine.saveState().toCompletableFuture();
+            finish(last);
             return state.join();
         }
         MachineState state = machine.saveState().toCompletableFuture().join();
-        writeMemory(args, () -> {});
+        finish(lastRound(args));
         return state;
     }
 
     private Reply export(JsonNode args) throws IOException {
-        writeMemory(args, () -> {});
+        finish(lastRound(args));
         return freeze(folder(args));
     }
 
-    private void writeMemory(JsonNode args, Runnable meanwhile) throws IOException {
+    /** Null if no memory is wanted. */
+    private MemoryRounds lastRound(JsonNode args) throws IOException {
         if (args.path(DISKS_ALONE).asBoolean()) {
-            return;
+            return null;
         }
         if (rounds == null || rounds.isFinished()) {
             done();
             rounds = begin(args);
         }
-        rounds.finish(meanwhile);
+        rounds.chooseLast();
+        return rounds;
+    }
+
+    private static void finish(MemoryRounds last) throws IOException {
+        if (last != null) {
+            last.copy();
+        }
     }
 
     private MemoryRounds begin(JsonNode args) throws IOException {

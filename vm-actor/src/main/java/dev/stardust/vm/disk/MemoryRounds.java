@@ -33,7 +33,8 @@ final class MemoryRounds implements AutoCloseable {
         machine.startDirtyLog();
         logs = true;
         machine.collectDirty(pages);
-        copyAll();
+        chooseAll();
+        copy();
         // Once more maps the file, which would else be done while the guest stands still.
         machine.collectDirty(pages);
         machine.memory().addTouched(pages);
@@ -46,18 +47,16 @@ final class MemoryRounds implements AutoCloseable {
         }
     }
 
-    /** While it stands still: the rest. {@code meanwhile} may be begun once the machine is needed no more. */
-    void finish(Runnable meanwhile) throws IOException {
+    /** While it stands still: finds the rest, for a {@link #copy} that asks nothing of the machine. */
+    void chooseLast() {
         finished = true;
         if (logs) {
             machine.collectDirty(pages);
             if (!ofBase && machine instanceof QemuMachine) {
                 file.addWritten(pages); // Its log may never have seen a page that the guest has given back since.
             }
-            meanwhile.run();
-            copy();
         } else {
-            copyAll();
+            chooseAll();
         }
     }
 
@@ -65,16 +64,15 @@ final class MemoryRounds implements AutoCloseable {
         return finished;
     }
 
-    private void copyAll() throws IOException {
+    private void chooseAll() {
         if (ofBase) {
             pages.setAll();
         } else {
             machine.memory().addTouched(pages); // To read the others would take memory for them.
         }
-        copy();
     }
 
-    private long copy() throws IOException {
+    long copy() throws IOException {
         long count = pages.cardinality();
         file.copy(pages);
         pages.clear();

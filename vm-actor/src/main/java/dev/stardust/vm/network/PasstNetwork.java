@@ -1,10 +1,10 @@
 package dev.stardust.vm.network;
 
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -49,8 +49,7 @@ final class PasstNetwork {
         stop(nic);
         Path folder = Path.of(nic.socket()).getParent();
         try {
-            Files.createDirectories(
-                    folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            Files.createDirectories(folder, OwnerOnly.folder());
         } catch (IOException e) {
             throw new NetworkException("cannot make " + folder + ": " + e.getMessage(), e);
         }

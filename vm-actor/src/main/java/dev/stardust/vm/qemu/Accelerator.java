@@ -7,7 +7,9 @@ public enum Accelerator {
     /** Linux's KVM. */
     KVM("kvm", 2),
     /** The hypervisor of macOS. */
-    HVF("hvf", 3);
+    HVF("hvf", 3),
+    /** That of Windows, with interrupt controllers of QEMU. */
+    WHPX("whpx,kernel-irqchip=off", 4);
 
     private static final int LEAST_TRANSLATION_MIB = 16;
     private static final int MOST_TRANSLATION_MIB = 128;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.chunk.arrival.ArrivingFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -28,6 +29,10 @@ final class Preload {
         Map<String, String> environment = new HashMap<>(Map.of("LD_PRELOAD", library.toString()));
         if (base != null) {
             environment.put("STARDUST_BASE", base.toString());
+        }
+        if (ArrivingFile.is(base)) {
+            environment.put("STARDUST_HERE", ArrivingFile.here(base).toString());
+            environment.put("STARDUST_WANTED", ArrivingFile.wanted(folder).toString());
         }
         return environment;
     }

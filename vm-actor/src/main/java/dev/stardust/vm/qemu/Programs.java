@@ -6,7 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /** Programs of this machine. */
 public final class Programs {
@@ -17,7 +20,7 @@ public final class Programs {
     /** Where a program is, by the PATH. */
     public static Optional<Path> find(String name) {
         return folders().stream()
-                .map(folder -> Path.of(folder, name))
+                .flatMap(folder -> Stream.of(name, name + ".exe").map(file -> Path.of(folder.replace("\"", ""), file)))
                 .filter(Files::isExecutable)
                 .findFirst();
     }
@@ -32,6 +35,14 @@ public final class Programs {
         return find(name)
                 .orElseThrow(() -> new IOException(
                         "there is no " + name + " in " + folders() + ": install the package " + debian));
+    }
+
+    /** Takes all other variables from a program that is to start. Windows spells them at will, and has no sockets without SystemRoot. */
+    public static void keepOnly(Set<String> variables, ProcessBuilder program) {
+        program.environment()
+                .keySet()
+                .removeIf(name ->
+                        !variables.contains(name.toUpperCase(Locale.ROOT)) && !name.equalsIgnoreCase("SystemRoot"));
     }
 
     private static List<String> folders() {

@@ -47,7 +47,7 @@ final class QemuCommand {
      * The words behind the program's name.
      *
      * @param type which of its machines QEMU is to make
-     * @param memory the file that RAM is in
+     * @param memory the file that RAM is in; null on other systems than Linux, where QEMU keeps it to itself
      * @param incoming whether the machine waits for a state
      */
     static List<String> of(QemuSpec spec, Accelerator accelerator, String type, String memory, boolean incoming) {
@@ -80,19 +80,23 @@ final class QemuCommand {
     private void base(Accelerator accelerator, String type, String memory) {
         MachineSpec machine = spec.machine();
         add("-name", machine.name() + ",debug-threads=on", "-nodefaults", "-no-user-config", "-display", "none");
-        add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
+        if (memory != null) {
+            add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
+        }
         // The guest is over when it asks for a reset, as on KVM.
         add("-no-reboot", "-S", "-vga", "none");
-        add("-machine", type + ",memory-backend=" + RAM + ",vmport=off,smm=off");
+        add("-machine", type + (memory == null ? "" : ",memory-backend=" + RAM) + ",vmport=off,smm=off");
         String room = ",tb-size=" + Accelerator.translationMib(machine.memoryMib());
         add("-accel", accelerator.option() + (accelerator == Accelerator.TCG ? room : ""));
         add("-cpu", cpu(machine.cpu(), accelerator), "-smp", Integer.toString(machine.vcpus()));
         add("-m", machine.memoryMib() + "M");
-        add(
-                "-object",
-                // Not with other machines: a clone keeps what it writes to itself, see preload.c.
-                "memory-backend-file,id=" + RAM + ",size=" + machine.memoryMib() + "M,mem-path=" + escaped(memory)
-                        + ",share=on");
+        if (memory != null) {
+            add(
+                    "-object",
+                    // Not with other machines: a clone keeps what it writes to itself, see preload.c.
+                    "memory-backend-file,id=" + RAM + ",size=" + machine.memoryMib() + "M,mem-path=" + escaped(memory)
+                            + ",share=on");
+        }
         add("-chardev", "socket,id=monitor,path=" + MONITOR_SOCKET, "-mon", "chardev=monitor,mode=control");
     }
 

@@ -2,7 +2,10 @@ package dev.stardust.vm.qemu;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.console.ConsoleServer;
+import dev.stardust.hypervisor.console.ThreadedConsole;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ConsoleThread;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineSpec;
@@ -35,7 +38,7 @@ final class QemuParts {
     /** RAM is handed over as an open file: QEMU may not look into the process that made it. */
     private static final String INPUT = "/proc/self/fd/0";
 
-    private static final String NOTHING = "/dev/null";
+    private static final String NOTHING = ProcessBuilder.Redirect.DISCARD.file().getPath();
 
     private final QemuSpec spec;
     private final QemuHost host;
@@ -47,7 +50,7 @@ final class QemuParts {
     /** All but the disks themselves, which stay the caller's until the machine is built. */
     private final Resources resources;
 
-    private final ConsoleServer console;
+    private final ConsoleBackend console;
 
     /** Null while it is open whether a clone's RAM is its base's or a copy of it. */
     private GuestMemory memory;
@@ -85,7 +88,10 @@ final class QemuParts {
             backends.add(drive.drive());
         }
         SerialLog log = resources.add(new SerialLog(spec.machine().serialLog()));
-        console = resources.add(new ConsoleServer(spec.machine().console(), log, ConsoleThread.get()));
+        console = resources.add(
+                HostSystem.IS_LINUX
+                        ? new ConsoleServer(spec.machine().console(), log, ConsoleThread.get())
+                        : new ThreadedConsole(spec.machine().console(), log));
         resources.add(() -> Files.deleteIfExists(socket(QemuCommand.AGENT_SOCKET)));
         for (QemuPart part : spec.parts()) {
             if (part.socket() != null) {
@@ -93,7 +99,9 @@ final class QemuParts {
             }
         }
         resources.add(new NbdServer(socket(QemuCommand.DISK_SOCKET), exports));
-        if (spec.machine().base() == null) {
+        if (!HostSystem.IS_LINUX) {
+            start(null, false, Map.of());
+        } else if (spec.machine().base() == null) {
             memory = resources.add(GuestMemory.create(memoryLayout()));
             start(memory.path(), true, Preload.environment(spec.folder(), null));
         }
@@ -134,8 +142,10 @@ final class QemuParts {
     private void start(String memoryPath, boolean shared, Map<String, String> environment) throws IOException {
         MachineSpec machine = spec.machine();
         List<String> words = new ArrayList<>();
-        words.add(Programs.require(KILLER, "util-linux").toString());
-        words.addAll(List.of("--pdeathsig", "KILL"));
+        if (HostSystem.IS_LINUX) {
+            words.add(Programs.require(KILLER, "util-linux").toString());
+            words.addAll(List.of("--pdeathsig", "KILL"));
+        }
         words.add(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
         String memoryName = shared ? INPUT : memoryPath;
         words.addAll(QemuCommand.of(spec, host.accelerator(), MachineTypes.here(), memoryName, machine.boot() == null));
@@ -164,7 +174,9 @@ final class QemuParts {
             });
         }
         state = new StateStream(monitor, spec.folder());
-        state.prepare();
+        if (HostSystem.IS_LINUX) {
+            state.prepare();
+        }
         forwards = new PortForwards(spec, monitor);
         host.afterStart().accept(process.pid());
     }
@@ -232,6 +244,9 @@ final class QemuParts {
 
     /** RAM as this process sees it; that of a clone which has not begun becomes a copy of its base, to be written to. */
     synchronized GuestMemory memory() {
+        if (!HostSystem.IS_LINUX) {
+            throw new MachineException(HostSystem.needsLinux("to read a guest's memory"));
+        }
         if (memory == null) {
             try {
                 memory = resources.add(GuestMemory.copyOf(spec.machine().base(), memoryLayout()));

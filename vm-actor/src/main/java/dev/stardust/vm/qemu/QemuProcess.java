@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -53,7 +54,7 @@ final class QemuProcess {
                 .directory(folder.toFile())
                 .redirectInput(input.toFile())
                 .redirectErrorStream(true);
-        builder.environment().keySet().retainAll(List.of("PATH", "LANG", "TZ"));
+        Programs.keepOnly(Set.of("PATH", "LANG", "TZ"), builder);
         builder.environment().putAll(environment);
         qemu.thread("qemu-", () -> qemu.live(builder, files));
         try {

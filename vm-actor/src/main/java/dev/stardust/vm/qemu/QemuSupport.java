@@ -1,6 +1,8 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
+import java.util.Set;
 
 /**
  * Whether this host has what machines of QEMU take.
@@ -17,9 +19,11 @@ public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
      * @param kvm whether KVM runs Linux here
      */
     public static QemuSupport find(Accelerator wanted, boolean kvm) {
-        Accelerator accelerator = wanted != null ? wanted : best(kvm);
+        Accelerator accelerator = wanted != null ? wanted : best(HostSystem.HERE, System.getProperty("os.arch"), kvm);
         try {
-            Programs.require(QemuParts.KILLER, "util-linux");
+            if (HostSystem.IS_LINUX) {
+                Programs.require(QemuParts.KILLER, "util-linux");
+            }
             return new QemuSupport(
                     true,
                     accelerator,
@@ -34,10 +38,15 @@ public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
         return accelerator + "/" + MachineTypes.here();
     }
 
-    private static Accelerator best(boolean kvm) {
-        if (System.getProperty("os.name").startsWith("Mac")) {
-            return Accelerator.HVF;
+    /** Guests are x86-64, which other processors can only emulate. */
+    static Accelerator best(HostSystem system, String processor, boolean kvm) {
+        if (!Set.of("amd64", "x86_64").contains(processor)) {
+            return Accelerator.TCG;
         }
-        return kvm ? Accelerator.KVM : Accelerator.TCG;
+        return switch (system) {
+            case LINUX -> kvm ? Accelerator.KVM : Accelerator.TCG;
+            case MACOS -> Accelerator.HVF;
+            case WINDOWS -> Accelerator.WHPX;
+        };
     }
 }

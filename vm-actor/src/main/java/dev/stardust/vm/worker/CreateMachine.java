@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
@@ -87,6 +88,11 @@ public record CreateMachine(
                         .map(d -> new MachineSpec.Disk(
                                 d.serial(), d.readOnly(), d.limit().rateLimit()))
                         .toList());
+    }
+
+    /** Whether its base is still being filled, which only a worker of its own may wait for. */
+    public boolean arrives() {
+        return ArrivingFile.is(base);
     }
 
     /** Where its sockets are. */

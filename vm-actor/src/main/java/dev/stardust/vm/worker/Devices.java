@@ -41,7 +41,8 @@ public record Devices(
     public boolean connects() {
         return nics.stream().anyMatch(nic -> nic.socket() != null)
                 || !folders.isEmpty()
-                || DeviceKinds.ALL.stream().anyMatch(kind -> kind.connects() && others.containsKey(kind.key()));
+                || DeviceKinds.ALL.stream()
+                        .anyMatch(kind -> others.containsKey(kind.key()) && kind.connects(others.get(kind.key())));
     }
 
     /** Makes a device. */

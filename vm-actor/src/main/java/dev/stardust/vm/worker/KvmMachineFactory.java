@@ -6,9 +6,11 @@ import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.disk.DiskOpener;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -24,6 +26,14 @@ final class KvmMachineFactory implements MachineFactory {
 
     @Override
     public BuiltMachine create(CreateMachine spec, MachineListener listener, EventSink events) throws IOException {
+        BuiltMachine built = build(spec, listener, events);
+        if (spec.arrives()) {
+            awaitPages((KvmMachine) built.machine(), spec);
+        }
+        return built;
+    }
+
+    private BuiltMachine build(CreateMachine spec, MachineListener listener, EventSink events) throws IOException {
         Resources opened = new Resources();
         try {
             MachineParts parts = new MachineParts(spec, opener, events, opened);
@@ -36,12 +46,26 @@ final class KvmMachineFactory implements MachineFactory {
         }
     }
 
+    private static void awaitPages(KvmMachine machine, CreateMachine spec) throws IOException {
+        boolean confined = System.getProperty(WorkerRuntime.CONFINED) != null;
+        try {
+            machine.memory()
+                    .arrivesBy(new ArrivingRam(machine.memory(), Path.of(spec.base()), spec.folder(), confined));
+        } catch (IOException e) {
+            machine.destroy().toCompletableFuture().join();
+            throw e;
+        }
+    }
+
     private static List<DevicePart> devices(MachineParts parts) throws IOException {
         List<DevicePart> made = new ArrayList<>();
         Devices devices = parts.spec().devices();
         for (int i = 0; i < devices.nics().size(); i++) {
             made.add(devices.nics().get(i).ofKvm(i));
             parts.opened().add(made.get(i).device());
+            if (isTold(parts.spec()) && made.get(i).device() instanceof NetDevice network) {
+                network.expectCopy();
+            }
         }
         devices.forEachOther((kind, settings) ->
                 made.add(new DevicePart(kind.name(), parts.opened().add(kind.ofKvm(settings, parts)))));
@@ -51,5 +75,12 @@ final class KvmMachineFactory implements MachineFactory {
             made.add(part);
         }
         return made;
+    }
+
+    /** Whether it goes on from a saved state, not by a migration, and may have an agent that hears who it is now. */
+    private static boolean isTold(CreateMachine spec) {
+        return spec.base() != null
+                && spec.tag().isEmpty()
+                && spec.devices().others().containsKey("vsock");
     }
 }

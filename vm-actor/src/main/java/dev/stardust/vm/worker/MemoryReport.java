@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
@@ -26,7 +27,7 @@ final class MemoryReport {
      * @param machines how many share this process
      */
     static Optional<DeviceReport> of(Machine machine, int machines) {
-        if (!(machine instanceof LocalMachine local)) {
+        if (!HostSystem.IS_LINUX || !(machine instanceof LocalMachine local)) {
             return Optional.empty();
         }
         try {

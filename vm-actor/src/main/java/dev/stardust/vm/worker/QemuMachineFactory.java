@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
@@ -39,7 +40,10 @@ final class QemuMachineFactory implements MachineFactory {
             MachineParts parts = new MachineParts(spec, opener, events, opened);
             List<BlockBackend> disks = parts.disks();
             QemuHost host = new QemuHost(
-                    spec.qemu(), Blake3::hashPages, confined ? WorkerFiles.ofQemu(spec) : null, afterStart);
+                    spec.qemu(),
+                    Blake3::hashPages,
+                    confined && HostSystem.IS_LINUX ? WorkerFiles.ofQemu(spec) : null,
+                    afterStart);
             QemuSpec whole = new QemuSpec(spec.machineSpec(), parts.folder(), devices(parts));
             return BuiltMachine.of(QemuMachine.create(whole, disks, listener, host), disks);
         } catch (IOException | RuntimeException e) {
@@ -48,11 +52,12 @@ final class QemuMachineFactory implements MachineFactory {
         }
     }
 
-    private static List<QemuPart> devices(MachineParts parts) throws IOException {
+    private List<QemuPart> devices(MachineParts parts) throws IOException {
         List<QemuPart> made = new ArrayList<>();
         Devices devices = parts.spec().devices();
         for (int i = 0; i < devices.nics().size(); i++) {
-            made.add(devices.nics().get(i).ofQemu(i));
+            // Elsewhere nothing else keeps a guest from the host's loopback, where the node is.
+            made.add(devices.nics().get(i).ofQemu(i, confined && !HostSystem.IS_LINUX));
         }
         devices.forEachOther((kind, settings) -> {
             QemuPart part = kind.ofQemu(settings, parts);

@@ -122,7 +122,7 @@ public final class RemoteMachine implements Machine {
 
     @Override
     public CompletionStage<Void> destroy() {
-        return step(Protocol.DESTROY, vm()).thenCompose(done -> workers.destroyed(this));
+        return workers.destroying(this, step(Protocol.DESTROY, vm()).toCompletableFuture());
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.qemu.Accelerator;
@@ -65,6 +66,9 @@ final class WorkerFiles {
         if (vm.base() != null) {
             files.read(Path.of(vm.base()));
         }
+        if (vm.arrives()) {
+            files.read(ArrivingFile.here(Path.of(vm.base()))).device(ArrivingRam.DEVICE);
+        }
         if (vm.boot() != null) {
             files.read(Path.of(vm.boot().kernel()));
             if (vm.boot().initrd() != null) {
@@ -122,7 +126,7 @@ final class WorkerFiles {
         }
         if (use.qemu()) {
             QemuFiles.add(files);
-            if (only == null) {
+            if (only == null || use.spare()) {
                 // Each of its QEMUs is held to the ports of its own VM.
                 files.connect().listenAnywhere();
             } else {
@@ -131,6 +135,9 @@ final class WorkerFiles {
         }
         if (only != null) {
             addVolumes(files, vms.resolve(only.vm()), only.disks());
+            if (only.arrives()) {
+                files.device(ArrivingRam.DEVICE);
+            }
         }
         if (only == null || only.qemu() == null || only.qemu() == Accelerator.KVM) {
             files.device(KVM);
@@ -140,7 +147,7 @@ final class WorkerFiles {
                 .read(made(data.resolve(WorkerRuntime.BOOT)))
                 // Not its folder aeron: a restarted node makes that anew.
                 .write(made(data.resolve("run")))
-                .write(made(only == null ? vms : vms.resolve(only.vm())))
+                .write(made(only == null ? vms : use.spare() ? SpareFolder.of(folder) : vms.resolve(only.vm())))
                 .write(folder);
     }
 

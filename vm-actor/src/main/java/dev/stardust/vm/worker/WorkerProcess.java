@@ -1,13 +1,14 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.hypervisor.sandbox.Confinement;
-import java.io.File;
+import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -24,8 +25,8 @@ final class WorkerProcess {
     private static final int MAX_SOCKET_PATH_BYTES = 107;
 
     /** What a worker gets of the node's environment, which may hold secrets. */
-    private static final Set<String> ENVIRONMENT =
-            Set.of("PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH", "JAVA_TOOL_OPTIONS");
+    private static final Set<String> ENVIRONMENT = Set.of(
+            "PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH", "JAVA_TOOL_OPTIONS", HostSystem.VARIABLE);
 
     private WorkerProcess() {}
 
@@ -41,18 +42,17 @@ final class WorkerProcess {
                     + " bytes a unix socket may have: choose a shorter data folder");
         }
         Files.createDirectories(settings.workersDir());
-        Files.createDirectory(
-                folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        Files.createDirectory(folder, OwnerOnly.folder());
         try {
             Files.createDirectory(temp(folder));
             ProcessBuilder builder = new ProcessBuilder(command(settings, folder, use))
-                    .redirectInput(new File("/dev/null"))
+                    .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                     .redirectOutput(log(folder).toFile())
                     .redirectErrorStream(true);
-            builder.environment().keySet().retainAll(ENVIRONMENT);
+            Programs.keepOnly(ENVIRONMENT, builder);
             // One malloc arena for each of a worker's many threads would cost more than the little contention there is.
             builder.environment().put("MALLOC_ARENA_MAX", "2");
-            return settings.confined()
+            return settings.confined() && HostSystem.IS_LINUX
                     ? Confinement.run(WorkerFiles.of(settings, folder, use), builder::start)
                     : builder.start();
         } catch (IOException e) {
@@ -66,7 +66,9 @@ final class WorkerProcess {
 
     private static List<String> command(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
         List<String> command = new ArrayList<>();
-        command.add(WorkerFiles.setsid().toString());
+        if (HostSystem.IS_LINUX) {
+            command.add(WorkerFiles.setsid().toString());
+        }
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(WorkerSettings.DEFAULT_JAVA_OPTIONS);
         command.add(WorkerSettings.heap(use));
@@ -74,6 +76,9 @@ final class WorkerProcess {
         command.add("-Djava.io.tmpdir=" + temp(folder));
         if (settings.confined()) {
             command.add("-D" + WorkerRuntime.CONFINED + "=" + limits(use));
+            if (use.only() != null && use.only().arrives()) {
+                command.add("-D" + WorkerRuntime.ARRIVES + "=true");
+            }
         }
         command.addAll(settings.javaOptions());
         command.add("-cp");
@@ -132,6 +137,9 @@ final class WorkerProcess {
 
     /** Empty also for one that has ended, is ending, or is not ours to look at. */
     private static String commandLine(long pid) {
+        if (!HostSystem.IS_LINUX) {
+            return ""; // There its file is believed: a worker that is not confined could kill by itself.
+        }
         try {
             return Files.readString(Path.of("/proc/" + pid + "/cmdline"), StandardCharsets.ISO_8859_1);
         } catch (IOException e) {

@@ -1,9 +1,14 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.sandbox.Seccomp;
 import dev.stardust.vm.disk.DiskOpener;
+import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.qemu.QemuSupport;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -29,6 +34,9 @@ public final class WorkerRuntime {
 
     static final String STARTS_ONE = "starts-one";
 
+    /** The property that tells a worker that the memory of its one VM is not all there. */
+    static final String ARRIVES = "stardust.arrives";
+
     /** A guest that was started has the CPU to itself until then. */
     private static final long READY_DELAY_MS = 50;
 
@@ -48,11 +56,24 @@ public final class WorkerRuntime {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
         try (DiskOpener disks = new DiskOpener(data.resolve("segments"), data.resolve(SHARED));
                 ReadyCores cores = new ReadyCores(READY_DELAY_MS)) {
+            if (Files.isDirectory(SpareFolder.of(workerDir))) {
+                warmUp();
+            }
             MachineFactory kvm = new KvmMachineFactory(disks, cores);
-            MachineFactory qemu =
-                    new QemuMachineFactory(disks, System.getProperty(CONFINED) != null, WorkerRuntime::confineWith);
+            MachineFactory qemu = new QemuMachineFactory(
+                    disks,
+                    System.getProperty(CONFINED) != null,
+                    HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> Orphans.note(workerDir, child));
             run(workerDir, extensions, (spec, listener, events) -> (spec.qemu() == null ? kvm : qemu)
                     .create(spec, listener, events));
+        }
+    }
+
+    /** Does what its first machine would wait for. */
+    private static void warmUp() throws IOException {
+        LocalStore.warmUp();
+        if (STARTS_ONE.equals(System.getProperty(CONFINED))) {
+            log.info("QEMU makes {}", QemuSupport.find(Accelerator.TCG, false).machine());
         }
     }
 
@@ -65,7 +86,9 @@ public final class WorkerRuntime {
 
     private static Seccomp filter(String confined) {
         boolean starts = confined.equals(STARTS_ONE) || confined.equals(STARTS_MANY);
-        return starts ? WorkerSyscalls.filterOfStarter() : WorkerSyscalls.filter(confined.equals(CONNECTS));
+        return starts
+                ? WorkerSyscalls.filterOfStarter()
+                : WorkerSyscalls.filter(confined.equals(CONNECTS), Boolean.getBoolean(ARRIVES));
     }
 
     static void run(Path workerDir, Map<String, WorkerOp> extensions, MachineFactory factory)
@@ -78,7 +101,7 @@ public final class WorkerRuntime {
                 Protocol.VERSION);
         try (WorkerServer server = new WorkerServer(workerDir, self, factory, extensions)) {
             String confined = System.getProperty(CONFINED);
-            if (confined != null) {
+            if (confined != null && HostSystem.IS_LINUX) {
                 // It listens, and nobody has told it to run a guest yet.
                 filter(confined).install();
             }

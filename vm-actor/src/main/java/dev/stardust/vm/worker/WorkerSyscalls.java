@@ -50,8 +50,14 @@ final class WorkerSyscalls {
      * @param connects whether connections to sockets of host programs are made here, for its VM's vsock or passt
      */
     static Seccomp filter(boolean connects) {
+        return filter(connects, false);
+    }
+
+    /** @param arrives whether it may set up an {@link ArrivingRam}, which then takes that right away by a filter of its own */
+    static Seccomp filter(boolean connects, boolean arrives) {
+        Seccomp filter = arrives ? others(ArrivingRam.IOCTLS).allow(Syscall.SECCOMP) : others();
         // What serves a folder is given descriptors.
-        return connects ? others().allow(Syscall.CONNECT, Syscall.SENDMSG) : others();
+        return connects ? filter.allow(Syscall.CONNECT, Syscall.SENDMSG) : filter;
     }
 
     /** A filter for this process, which has a child that it waits for, looks into and may end. */
@@ -106,9 +112,13 @@ final class WorkerSyscalls {
                 .allowOthers();
     }
 
-    private static Seccomp others() {
+    private static Seccomp others(long... moreIoctls) {
         return new Seccomp()
-                .allowIf(Syscall.IOCTL, 1, ioctls())
+                .allowIf(
+                        Syscall.IOCTL,
+                        1,
+                        LongStream.concat(LongStream.of(ioctls()), LongStream.of(moreIoctls))
+                                .toArray())
                 .allowIf(Syscall.TGKILL, 0, Libc.C.getpid())
                 .allowIfMasked(Syscall.OPENAT, 2, OPEN_MODE | O_TRUNC, OPEN)
                 .allowIf(Syscall.FCNTL, 1, FCNTL)

@@ -36,6 +36,12 @@ public final class Workers implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Workers.class);
     private static final Duration END_TIMEOUT = Duration.ofSeconds(30);
     private static final long IDLE_END_MS = 2_000;
+    private static final Duration HANG_LOOK = Duration.ofSeconds(1);
+
+    /** A guest that was started has the processors to itself until then. */
+    private static final Duration SPARE_DELAY = Duration.ofMillis(1_500);
+
+    private static final Duration SPARE_LIFE = Duration.ofMinutes(10);
 
     private final WorkerSettings settings;
     private final WorkersListener listener;
@@ -45,6 +51,7 @@ public final class Workers implements AutoCloseable {
     private final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
     private final WorkersLoop loop = new WorkersLoop();
     private final String build;
+    private boolean closing;
 
     /** What this class keeps about a worker. {@code unwanted} are VMs whose creation was reported as failed. */
     private static final class Slot {
@@ -63,6 +70,14 @@ public final class Workers implements AutoCloseable {
 
         /** Whether that was another build: the worker keeps the machines that it has, and gets no more. */
         boolean retired;
+
+        /** What a strict one is ready for that has no VM yet, else null. */
+        WorkerUse spareFor;
+
+        /** Whether its threads may be waiting for pages, and whether it was killed since they did. */
+        boolean mayHang;
+
+        boolean killed;
 
         Slot(String worker) {
             strict = WorkerUse.isStrict(worker);
@@ -117,10 +132,12 @@ public final class Workers implements AutoCloseable {
                         WorkerException.Code.CONFLICT, "VM " + spec.vm() + " runs on this host already");
             }
             WorkerUse use = WorkerUse.of(spec, strict);
-            Slot slot = strict ? spawn(use) : slotWithRoom(use);
+            Slot slot = strict ? slotOfItsOwn(use) : slotWithRoom(use);
             slot.creating++;
             if (!strict && !hasRoom(slot)) {
                 keepSpare(use);
+            } else if (use.takesSpare()) {
+                loop.later(SPARE_DELAY, () -> keepSpare(use));
             }
             return slot.ready
                     .thenCompose(ready -> slot.handle.request(op, spec))
@@ -174,14 +191,54 @@ public final class Workers implements AutoCloseable {
      * are gone; one that does not end in time is killed.
      */
     public CompletionStage<Void> shutdown(boolean force) {
+        loop.execute(() -> closing = true);
         return call(() -> CompletableFuture.allOf(List.copyOf(slots.values()).stream()
                 .filter(slot -> force || slot.load() == 0)
                 .map(slot -> end(slot, force))
                 .toArray(CompletableFuture[]::new)));
     }
 
-    /** A machine was destroyed through its handle. */
-    CompletionStage<Void> destroyed(RemoteMachine machine) {
+    /**
+     * Tells what the strict worker of a VM cannot tell itself: any of its threads may be waiting for a page.
+     *
+     * @param why for the user; empty once that is over
+     */
+    public void mayHang(String vm, String why) {
+        loop.execute(() -> machine(vm).ifPresent(machine -> {
+            Slot slot = slots.get(machine.workerId());
+            slot.mayHang = slot.strict && !why.isEmpty();
+            if (slot.machines.get(vm).phase() == Phase.RUNNING) {
+                listener.machineChanged(new MachineInfo(vm, machine.epoch(), machine.tag(), Phase.RUNNING, why));
+            }
+        }));
+    }
+
+    /** A machine's worker was asked to destroy it; one that hangs is killed instead. */
+    CompletionStage<Void> destroying(RemoteMachine machine, CompletableFuture<Void> asked) {
+        return call(() -> {
+                    Slot slot = slots.get(machine.workerId());
+                    if (slot == null || !slot.strict) {
+                        return asked;
+                    }
+                    killIfItHangs(slot, asked);
+                    return asked.exceptionallyComposeAsync(failure -> slot.killed ? slot.gone : asked, loop);
+                })
+                .thenCompose(done -> destroyed(machine));
+    }
+
+    private void killIfItHangs(Slot slot, CompletableFuture<Void> asked) {
+        loop.later(HANG_LOOK, () -> {
+            if (!asked.isDone() && slot.mayHang) {
+                slot.ending = true;
+                slot.killed = true;
+                slot.handle.process().kill();
+            } else if (!asked.isDone()) {
+                killIfItHangs(slot, asked);
+            }
+        });
+    }
+
+    private CompletionStage<Void> destroyed(RemoteMachine machine) {
         return call(() -> {
             Slot slot = slots.get(machine.workerId());
             if (slot != null && machines.remove(machine.name(), machine)) {
@@ -221,7 +278,7 @@ public final class Workers implements AutoCloseable {
                             + ": move it back there, or stop them there before it is moved");
         });
         if (process.isEmpty()) {
-            bury(folder, "the worker process died");
+            bury(folder, "the worker process died", false);
             return CompletableFuture.completedFuture(null);
         }
         Slot slot = add(folder, new WorkerChild(process.orElseThrow(), null));
@@ -247,6 +304,36 @@ public final class Workers implements AutoCloseable {
         return slot;
     }
 
+    /** Whoever starts one VM from saved memory in a strict worker will start more: one is kept ready for a while. */
+    private Slot slotOfItsOwn(WorkerUse use) {
+        if (use.takesSpare()) {
+            Slot spare = spareFor(use).orElse(null);
+            if (spare != null) {
+                spare.spareFor = null;
+                if (!Files.exists(SpareFolder.of(spare.handle.folder()))
+                        || SpareFolder.give(spare.handle.folder(), use.only())) {
+                    return spare;
+                }
+                WorkersLoop.unattended(end(spare, true));
+            }
+        }
+        return spawn(use);
+    }
+
+    private Optional<Slot> spareFor(WorkerUse use) {
+        return slots.values().stream()
+                .filter(slot -> slot.spareFor != null && !slot.ending && slot.spareFor.isLike(use))
+                .findAny();
+    }
+
+    private void spawnSpare(WorkerUse like) {
+        if (!closing && spareFor(like).isEmpty()) {
+            Slot slot = spawn(new WorkerUse(like.only(), like.qemu(), true));
+            slot.spareFor = like;
+            loop.later(SPARE_LIFE, () -> endIfIdle(slot));
+        }
+    }
+
     private Slot slotWithRoom(WorkerUse use) {
         return slots.values().stream()
                 .filter(slot -> slot.qemu == use.qemu() && hasRoom(slot))
@@ -257,7 +344,11 @@ public final class Workers implements AutoCloseable {
     /** A worker takes half a second to start, a VM milliseconds: the next one is started before it is needed. */
     private void keepSpare(WorkerUse use) {
         try {
-            slotWithRoom(use);
+            if (use.only() == null) {
+                slotWithRoom(use);
+            } else {
+                spawnSpare(use);
+            }
         } catch (WorkerException e) {
             log.warn("no worker is ready for the next VM: {}", e.getMessage());
         }
@@ -369,10 +460,11 @@ public final class Workers implements AutoCloseable {
         }
     }
 
-    /** Reports what a dead worker held and removes its folder. */
-    private void bury(Path folder, String reason) {
+    /** Reports what a dead worker held, unless that was wanted, and removes its folder. */
+    private void bury(Path folder, String reason, boolean wanted) {
         try {
-            for (MachineTable.Held held : MachineTable.left(folder)) {
+            Orphans.kill(folder);
+            for (MachineTable.Held held : wanted ? List.<MachineTable.Held>of() : MachineTable.left(folder)) {
                 machines.remove(held.vm());
                 listener.machineLost(new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));
             }
@@ -413,7 +505,7 @@ public final class Workers implements AutoCloseable {
             }
             slot.retired = slot.found && !build.equals(hello.build());
             slot.ready.complete(null);
-            if (slot.retired) {
+            if (slot.retired || (slot.found && slot.strict)) {
                 endIfIdle(slot);
             }
         }
@@ -442,7 +534,7 @@ public final class Workers implements AutoCloseable {
             if (!slot.ending) {
                 log.warn("{}; the end of its log:\n{}", reason, logTail);
             }
-            bury(worker.folder(), reason);
+            bury(worker.folder(), reason, slot.killed);
             machines.keySet().removeAll(slot.machines.keySet());
             slot.ready.completeExceptionally(new WorkerException(
                     WorkerException.Code.LOST, reason + " before it was ready; the end of its log: " + logTail));

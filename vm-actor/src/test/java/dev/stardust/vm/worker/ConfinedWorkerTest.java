@@ -1,10 +1,12 @@
 package dev.stardust.vm.worker;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.spec.Cpus;
@@ -162,6 +164,38 @@ class ConfinedWorkerTest {
         assertEquals(0, attempt(machine, BreakOut.CONNECT_TO_A_UNIX_SOCKET));
         assertEquals(EPERM, attempt(machine, BreakOut.SEND_TO_A_UNIX_SOCKET));
         assertEquals(EPERM, attempt(machine, BreakOut.TCP_SOCKET));
+    }
+
+    @Test
+    void aVsockForTheAgentAloneOpensNoDoor() throws Exception {
+        Devices devices = new Devices(
+                List.of(), Map.of("vsock", JsonNodeFactory.instance.objectNode().put("agent", "/v")));
+        assertEquals(EPERM, attempt(machine(true, true, devices), BreakOut.CONNECT_TO_A_UNIX_SOCKET));
+    }
+
+    @Test
+    void aSpareStrictWorkerGetsTheFolderOfItsVmAndNoOther() throws Exception {
+        assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
+        await(machine(true, true).destroy());
+        fromBase("other");
+        List<String> spares = List.of();
+        for (int look = 0; spares.isEmpty() && look < 20 * LIMIT_S; look++) {
+            Thread.sleep(50);
+            spares = Stream.of(data.resolve("workers").toFile().list())
+                    .filter(id ->
+                            Files.exists(SpareFolder.of(data.resolve("workers").resolve(id))))
+                    .toList();
+        }
+        RemoteMachine machine = fromBase("a");
+        assertEquals(spares, List.of(machine.workerId()));
+        assertEquals("text", Files.readString(data.resolve("vms/a/mine")));
+        attemptAll(machine).forEach((attempt, error) -> assertNotEquals(0, error, attempt::name));
+    }
+
+    private RemoteMachine fromBase(String vm) throws Exception {
+        String log = data.resolve("vms").resolve(vm).resolve("serial.log").toString();
+        return await(workers.create(
+                new CreateMachine(vm, 1, 8, Cpus.ONE, null, "/base", log, List.of(), Devices.NONE, ""), true));
     }
 
     @Test

@@ -37,7 +37,7 @@ import java.util.concurrent.TimeUnit;
  */
 final class AgentCase implements LinuxCase {
     /** In a lab KVM does not learn what a guest writes to XCR0. */
-    private static final String WORDS_OF_LAB = "noxsave";
+    static final String WORDS_OF_LAB = "noxsave";
 
     @Override
     public String name() {

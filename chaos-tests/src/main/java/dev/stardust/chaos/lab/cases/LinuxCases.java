@@ -26,7 +26,8 @@ public final class LinuxCases {
             new IsoBiosCase("iso-bios", CdLoader.ISOLINUX, true),
             new IsoBiosCase("iso-bios-grub", CdLoader.GRUB, false),
             new SmpCase(),
-            new LiveMigrationCase());
+            new LiveMigrationCase(),
+            new SavedBootCase());
 
     /** Those that measure, or are for a power cut: no verdict of theirs is a test's. */
     private static final List<LinuxCase> OTHERS =
@@ -41,7 +42,7 @@ public final class LinuxCases {
 
     /** The cases that have a CD or a root made for them. */
     public static List<LinuxCase> withDiscs() {
-        return withOneCpu(c -> c.cd().isPresent() || c.hasRoot() || c.hasAgent());
+        return withOneCpu(c -> c.cd().isPresent() || c.hasRoot() || (c.hasAgent() && !c.hasNodeParts()));
     }
 
     /** The cases that use parts of a node. */

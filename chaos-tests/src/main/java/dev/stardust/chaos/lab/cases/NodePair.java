@@ -22,7 +22,7 @@ final class NodePair implements AutoCloseable {
     static final String ONE = "one";
     static final String TWO = "two";
 
-    private static final int PORT_BASE_ONE = 7700;
+    static final int PORT_BASE_ONE = 7700;
     private static final int PORT_BASE_TWO = 7710;
 
     /** For a JVM that has seen nothing of this before, on emulated CPUs. */
@@ -58,7 +58,7 @@ final class NodePair implements AutoCloseable {
         }
     }
 
-    private static EmbeddedNode node(Path folder, String name, int portBase) throws IOException {
+    static EmbeddedNode node(Path folder, String name, int portBase) throws IOException {
         return EmbeddedNode.start(
                 "--data",
                 folder.resolve(name).toString(),
@@ -114,7 +114,7 @@ final class NodePair implements AutoCloseable {
         return folder.resolve(node).resolve("vms").resolve(vm);
     }
 
-    private static <T> T await(CompletionStage<T> stage) throws IOException, InterruptedException {
+    static <T> T await(CompletionStage<T> stage) throws IOException, InterruptedException {
         try {
             return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
         } catch (ExecutionException e) {

@@ -6,7 +6,9 @@ import dev.stardust.hypervisor.virtio.DeviceHost;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.Wakeup;
+import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
@@ -16,6 +18,7 @@ import java.util.function.LongSupplier;
 public final class NetDevice implements VirtioDevice, AutoCloseable {
     static final int DEVICE_ID = 1;
     static final int QUEUE_SIZE = 256;
+    private static final long MOST_QUIET_NS = TimeUnit.SECONDS.toNanos(20);
     static final int RECEIVE = 0;
     static final int TRANSMIT = 1;
     static final int CONTROL = 2;
@@ -43,6 +46,9 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
     private DeviceHost host;
     private boolean restored;
     private boolean announceUntold;
+    private final LongSupplier clockNs;
+    private boolean ofCopy;
+    private long restoredNs;
 
     /** Makes one, with its cable in. The backend is closed with it. */
     public NetDevice(NetBackend backend, NetSettings settings) {
@@ -51,6 +57,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
 
     NetDevice(NetBackend backend, NetSettings settings, LongSupplier clockNs) {
         this.backend = backend;
+        this.clockNs = clockNs;
         initialMac = settings.mac();
         config = new NetConfig(initialMac, settings.mtu());
         receiveLimit = new FrameLimit(settings.receiveLimit(), clockNs);
@@ -157,7 +164,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         boolean connected = config.has(NetConfig.STATUS_LINK_UP);
         switch (queue) {
             case RECEIVE -> receiver.serve(requests, connected);
-            case TRANSMIT -> transmitter.serve(requests, connected);
+            case TRANSMIT -> transmitter.serve(requests, connected && !isUnnamedCopy());
             default -> control.serve(requests);
         }
     }
@@ -177,6 +184,20 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         config.setMac(saved.mac());
         config.setStatus(NetConfig.STATUS_LINK_UP, saved.linkUp());
         restored = true;
+        restoredNs = clockNs.getAsLong();
+    }
+
+    /**
+     * Its state will be that of another machine, and the guest be told this one's address. Until then, for a while at most, nothing is
+     * sent: switches would look for the other machine here.
+     */
+    public void expectCopy() {
+        ofCopy = true;
+    }
+
+    private boolean isUnnamedCopy() {
+        ofCopy = ofCopy && !Arrays.equals(config.mac(), initialMac) && clockNs.getAsLong() - restoredNs < MOST_QUIET_NS;
+        return ofCopy;
     }
 
     /** Frees its timers. It is served no more; closed already is no error. */

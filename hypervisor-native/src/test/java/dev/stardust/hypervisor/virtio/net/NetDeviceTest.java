@@ -438,6 +438,26 @@ class NetDeviceTest {
         }
     }
 
+    @Test
+    void aCopySendsNothingUnderTheAddressOfItsOriginal() {
+        byte[] own = HexFormat.of().parseHex("0a0b0c0d0e0f");
+        guest.transport().pause();
+        byte[] state = guest.transport().save();
+        try (MemoryNet elsewhere = new MemoryNet();
+                NetDevice copy = new NetDevice(elsewhere, new NetSettings(own, 1500), () -> 0);
+                TestGuest same = new TestGuest(copy, memory)) {
+            copy.expectCopy();
+            same.transport().restore(state);
+            same.transport().resume();
+            guest = swap(same);
+            send(frame(77));
+            assertEquals(0, elsewhere.sent().size());
+            command(ControlHandler.CLASS_MAC, ControlHandler.MAC_ADDR_SET, own);
+            send(frame(78));
+            assertArrayEquals(frame(78), elsewhere.sent().get(0));
+        }
+    }
+
     private TestGuest swap(TestGuest other) {
         guest.close();
         return other;

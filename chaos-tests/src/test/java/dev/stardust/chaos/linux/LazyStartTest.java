@@ -1,0 +1,203 @@
+package dev.stardust.chaos.linux;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.worker.ArrivingRam;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** VMs that run before their bundle is read, and before their memory is on their host. */
+@Tag("linux-portable")
+@Timeout(300)
+@ExtendWith(PortableNodes.Pair.class)
+class LazyStartTest {
+    private static final String WAITING = "waiting for parts of its memory";
+    private static final int LIMIT_MS = PortableNodes.LIMIT_MS;
+
+    private final ExecutorService beside = Executors.newCachedThreadPool();
+    private PortableNodes pair;
+    private Path folder;
+    private LocalCluster nodes;
+    private LocalCluster.Member node;
+
+    @BeforeEach
+    void prepare(PortableNodes given) throws IOException {
+        pair = given;
+        folder = Files.createTempDirectory("stardust-lazy-");
+        nodes = new LocalCluster(folder);
+    }
+
+    @AfterEach
+    void end() {
+        beside.shutdownNow();
+        nodes.close();
+        LocalCluster.deleteTree(folder);
+    }
+
+    private void form(int hosts) throws IOException {
+        int ports = LocalCluster.freePortBase(hosts);
+        for (int i = 0; i < hosts; i++) {
+            nodes.add("else-" + i, "127.0.0.1", ports + 10 * i, PortableNodes::emulating);
+        }
+        node = nodes.members().get(0);
+        nodes.form(LIMIT_MS);
+    }
+
+    private Cli.Answer there(String... words) throws Exception {
+        return Cli.of(nodes, node).run(JvmOptions.ofNative(), words);
+    }
+
+    private byte[] packed(String vm) throws Exception {
+        String key = folder.resolve("alice").toString();
+        there("bundle", "keygen", key).ok();
+        pair.cli()
+                .run(JvmOptions.ofNative(), "pack", vm, "-o", file().toString(), "--sign", key)
+                .ok();
+        pair.remove(vm);
+        return Files.readAllBytes(file());
+    }
+
+    private Path file() {
+        return folder.resolve("vm.smolmachine");
+    }
+
+    private void await(String field, String text) {
+        LocalCluster.await(
+                "its " + field + " is " + text,
+                LIMIT_MS,
+                () -> nodes.client(node).get("/vms/lazy").path(field).asText().startsWith(text));
+    }
+
+    @Test
+    void aLinuxAnswersOnAnotherHostBeforeItsFileIsReadAndFindsAllItsMemory() throws Exception {
+        byte[] goods = new byte[24 << 20];
+        new Random(18).nextBytes(goods);
+        String sum = HexFormat.of().formatHex(MessageDigest.getInstance("MD5").digest(goods)) + "  -\n";
+        pair.run("-d", "--memory", "160MiB", "--name", "lazy", "busybox", "sleep", "1000")
+                .ok();
+        pair.cli()
+                .fed(Files.write(folder.resolve("goods"), goods), "exec", "-i", "lazy", "sh", "-c", "cat >/tmp/goods")
+                .ok();
+        form(2);
+        byte[] bundle = packed("lazy");
+        Files.copy(folder.resolve("alice.pub"), node.data().resolve("trusted-signers"));
+        int heldAt = new String(bundle, StandardCharsets.ISO_8859_1)
+                .indexOf(new String(goods, 20 << 20, 32, StandardCharsets.ISO_8859_1));
+        assertTrue(heldAt > 0);
+        try (StingyServer server = new StingyServer(bundle, heldAt)) {
+            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address(), "--host", "else-1"));
+            if (ArrivingRam.isPossible()) {
+                await("ready", "true");
+                assertEquals(
+                        "early\n", there("exec", "lazy", "echo", "early").ok().out());
+                Future<Cli.Answer> reading =
+                        beside.submit(() -> there("exec", "lazy", "sh", "-c", "md5sum </tmp/goods"));
+                await("reason", WAITING);
+                assertFalse(run.isDone() || reading.isDone());
+                server.letGo();
+                assertEquals(sum, reading.get().ok().out());
+                assertTrue(run.get().err().contains("is still being read"), run.get()::toString);
+            } else {
+                System.out.println("LazyStartTest: no /dev/userfaultfd here, so memory comes whole first");
+                await("state", "starting");
+                server.letGo();
+            }
+            run.get().ok();
+        }
+        there("clone", "lazy", "--name", "copy").ok();
+        there("migrate", "lazy", "--to", "else-0").ok();
+        for (String vm : List.of("lazy", "copy")) {
+            assertEquals(
+                    sum,
+                    there("exec", vm, "sh", "-c", "md5sum </tmp/goods").ok().out(),
+                    vm);
+        }
+    }
+
+    static List<String> hypervisors() {
+        return GuestRunner.kvm().usable() ? List.of("kvm", "qemu") : List.of("qemu");
+    }
+
+    /** The test guest checks each page before it writes it again. */
+    @ParameterizedTest
+    @MethodSource("hypervisors")
+    @Tag("soak")
+    void aGuestThatWaitsIsTakenBackWithABadFileAndOutlivesItsNode(String hypervisor) throws Exception {
+        assumeTrue(ArrivingRam.isPossible(), "this host has no /dev/userfaultfd");
+        pair.cli()
+                .run(
+                        "run",
+                        "--name",
+                        "lazy",
+                        "--host",
+                        "node-1",
+                        "--hypervisor",
+                        hypervisor,
+                        "--args",
+                        "fill_mib=48 ws_mib=48 rate_mibs=50 hb_ms=100")
+                .ok();
+        LocalCluster.await(
+                "it works",
+                LIMIT_MS,
+                () -> GuestLog.read(pair.first().serialLog("lazy")).last().isPresent());
+        form(1);
+        byte[] bundle = packed("lazy");
+        byte[] bad = bundle.clone();
+        bad[bad.length / 3] ^= 1;
+        try (StingyServer server = new StingyServer(bad, bad.length / 3)) {
+            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
+            await("reason", WAITING);
+            server.letGo();
+            run.get().refused(6, "damaged", "was removed");
+            assertEquals("", there("ps", "-q").ok().out());
+            LocalCluster.await("its worker is gone", LIMIT_MS, () -> LocalCluster.workerProcesses(node)
+                    .isEmpty());
+            assertEquals(
+                    List.of(), List.of(node.data().resolve("bases").toFile().list()));
+        }
+        try (StingyServer server = new StingyServer(bundle, bad.length / 3)) {
+            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
+            await("reason", WAITING);
+            LocalCluster.killNode(node);
+            assertNotEquals(0, run.get().code());
+        }
+        nodes.start(node);
+        await("reason", WAITING);
+        there("snapshot", "create", "lazy").refused(6, "does not come");
+        int before = GuestLog.read(node.serialLog("lazy")).heartbeats().size();
+        there("snapshot", "import", file().toString(), "--name", "rest").ok();
+        LocalCluster.await(
+                "it goes on",
+                LIMIT_MS,
+                () -> GuestLog.read(node.serialLog("lazy")).heartbeats().size() > before + 40);
+        assertEquals(
+                0, GuestLog.read(node.serialLog("lazy")).last().orElseThrow().errors());
+        assertEquals("", nodes.client(node).get("/vms/lazy").path("reason").asText());
+    }
+}

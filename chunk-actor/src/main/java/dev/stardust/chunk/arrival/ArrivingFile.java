@@ -1,0 +1,162 @@
+package dev.stardust.chunk.arrival;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.FastCdc;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+import java.lang.ref.Reference;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * The file of a saved memory that is filled piece by piece, and the one beside it that tells its readers which pieces are there;
+ * {@code docs/formats-chunk.md}. Neither is synced before the end: they serve only until the host's next boot. For any thread.
+ */
+public final class ArrivingFile implements AutoCloseable {
+    /** How its name ends. */
+    public static final String END = ".arriving";
+
+    /** A reader maps each by itself, and a process has 65,530 mappings. */
+    static final int MOST_PIECES = 16_384;
+
+    private static final byte[] BEGIN = "SDARRIVE\1\0\0\0".getBytes(StandardCharsets.US_ASCII);
+    private static final int WHOLE_AT = 13;
+    private static final int PIECES_AT = 16;
+    private static final int LEAST_SHIFT = 16;
+
+    private final Manifest manifest;
+    private final int shift;
+    private final BitSet lacking = new BitSet();
+    private final NativeBuffer yes = new NativeBuffer(1);
+    private final NativeFile data;
+    private final NativeFile here;
+
+    /** Goes on with one of this boot. */
+    ArrivingFile(Path file, Manifest manifest) throws IOException {
+        this.manifest = manifest;
+        shift = shift(manifest);
+        byte[] marks = Files.readAllBytes(here(file));
+        if (marks.length != PIECES_AT + MOST_PIECES
+                || !Arrays.equals(marks, 0, BEGIN.length, BEGIN, 0, BEGIN.length)
+                || marks[BEGIN.length] != shift) {
+            throw new IOException(here(file) + " is damaged or of another version: stop the VMs that use it");
+        }
+        for (int piece = 0; piece < MOST_PIECES; piece++) {
+            lacking.set(piece, marks[PIECES_AT + piece] == 0);
+        }
+        yes.buffer().put(0, (byte) 1);
+        data = NativeFile.openWrite(file);
+        try {
+            here = NativeFile.openWrite(here(file));
+        } catch (IOException e) {
+            data.close();
+            throw e;
+        }
+    }
+
+    /** Makes one anew, with the first piece and those that are zero. */
+    public static void create(Path file, Manifest manifest, ChunkReader chunks) throws IOException {
+        delete(file);
+        int shift = shift(manifest);
+        ByteBuffer marks =
+                ByteBuffer.allocate(PIECES_AT + MOST_PIECES).put(BEGIN).put((byte) shift);
+        for (int piece = 0; piece < MOST_PIECES; piece++) {
+            marks.put(PIECES_AT + piece, (byte)
+                    (extents(manifest, shift, piece).findAny().isEmpty() ? 1 : 0));
+        }
+        try (NativeFile empty = NativeFile.create(file)) {
+            empty.truncate(manifest.sizeBytes());
+        }
+        Files.write(here(file), marks.array());
+        try (ArrivingFile made = new ArrivingFile(file, manifest)) {
+            made.fill(0, chunks, new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
+        }
+    }
+
+    /** Deletes both files. */
+    public static void delete(Path file) throws IOException {
+        Files.deleteIfExists(here(file));
+        Files.deleteIfExists(file);
+    }
+
+    /** Whether the file of a base, which may be null, is one of these. */
+    public static boolean is(Object base) {
+        return base != null && base.toString().endsWith(END);
+    }
+
+    /** What tells which pieces are there. */
+    public static Path here(Path file) {
+        return Path.of(file + ".here");
+    }
+
+    /** Where the reader with that folder notes the pieces that it touches. */
+    public static Path wanted(Path folder) {
+        return folder.resolve("memory.wanted");
+    }
+
+    private static int shift(Manifest manifest) {
+        return Math.max(LEAST_SHIFT, Long.SIZE - Long.numberOfLeadingZeros((manifest.sizeBytes() - 1) / MOST_PIECES));
+    }
+
+    private static IntStream extents(Manifest manifest, int shift, long piece) {
+        return IntStream.range(manifest.firstEndingAfter(piece << shift), manifest.count())
+                .takeWhile(extent -> manifest.offset(extent) >> shift <= piece);
+    }
+
+    /** The pieces that were not there when it was opened. */
+    BitSet lacking() {
+        return (BitSet) lacking.clone();
+    }
+
+    long pieceBytes() {
+        return 1L << shift;
+    }
+
+    List<ChunkId> chunks(int[] pieces) {
+        return IntStream.of(pieces)
+                .flatMap(piece -> extents(manifest, shift, piece))
+                .mapToObj(manifest::id)
+                .toList();
+    }
+
+    void fill(int piece, ChunkReader chunks, NativeBuffer scratch) throws IOException {
+        try {
+            for (int extent : extents(manifest, shift, piece).toArray()) {
+                chunks.read(manifest.id(extent), manifest.length(extent), scratch.address());
+                data.write(manifest.offset(extent), scratch.address(), manifest.length(extent));
+            }
+        } finally {
+            Reference.reachabilityFence(scratch);
+        }
+        here.write(PIECES_AT + (long) piece, yes.address(), 1);
+    }
+
+    /** All pieces are there. */
+    void finish() throws IOException {
+        here.write(WHOLE_AT, yes.address(), 1);
+        data.sync();
+    }
+
+    /** Gives it a second name, which only a whole and durable file has. */
+    void link(Path whole) throws IOException {
+        if (!Files.exists(whole)) {
+            Files.createLink(whole, data.path());
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (data) {
+            here.close();
+        }
+    }
+}

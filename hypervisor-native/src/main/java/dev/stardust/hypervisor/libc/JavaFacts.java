@@ -1,0 +1,35 @@
+package dev.stardust.hypervisor.libc;
+
+import com.sun.management.OperatingSystemMXBean;
+import java.lang.management.ManagementFactory;
+import java.time.Instant;
+import java.util.OptionalLong;
+import java.util.UUID;
+
+/** As far as Java knows them, on any system. */
+final class JavaFacts implements HostFacts {
+    /** Java knows no boots: to take each process for a new one only costs a doubt. */
+    private final String bootId = UUID.randomUUID().toString();
+
+    @Override
+    public String bootId() {
+        return bootId;
+    }
+
+    @Override
+    public long memoryMib() {
+        return ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getTotalMemorySize() >> 20;
+    }
+
+    @Override
+    public String processor() {
+        return System.getProperty("os.arch");
+    }
+
+    @Override
+    public OptionalLong startOf(long pid) {
+        return ProcessHandle.of(pid).flatMap(process -> process.info().startInstant()).stream()
+                .mapToLong(Instant::toEpochMilli)
+                .findAny();
+    }
+}

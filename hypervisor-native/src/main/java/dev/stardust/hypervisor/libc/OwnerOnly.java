@@ -1,0 +1,51 @@
+package dev.stardust.hypervisor.libc;
+
+import java.io.IOException;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Collections;
+import java.util.Set;
+
+/** Files that others may not read. Where there are no modes, as on Windows, a file has the rights of its folder. */
+public final class OwnerOnly {
+    private static final boolean MODES =
+            FileSystems.getDefault().supportedFileAttributeViews().contains("posix");
+    private static final String OF_FILE = "rw-------";
+
+    private OwnerOnly() {}
+
+    /** For a file that is made. */
+    public static FileAttribute<?>[] file() {
+        return mode(OF_FILE);
+    }
+
+    /** For a folder that is made. */
+    public static FileAttribute<?>[] folder() {
+        return mode("rwx------");
+    }
+
+    private static FileAttribute<?>[] mode(String text) {
+        return MODES
+                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(text))}
+                : new FileAttribute<?>[0];
+    }
+
+    /** For a file that is there. */
+    public static void make(Path file) throws IOException {
+        if (MODES) {
+            Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(OF_FILE));
+        }
+    }
+
+    /** Whether its mode lets others read it. */
+    public static boolean isExposed(Path file) throws IOException {
+        return MODES
+                && !Collections.disjoint(
+                        Files.getPosixFilePermissions(file),
+                        Set.of(PosixFilePermission.GROUP_READ, PosixFilePermission.OTHERS_READ));
+    }
+}

@@ -1,0 +1,56 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.scheduler.actor.VolumeRemoval;
+import dev.stardust.vm.bundle.BundleSupply;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** A VM that starts while its bundle is read. Its job ends when both are done; if the file turns out bad, the VM is taken back. */
+record EarlyRun(Member member, Picture before, String vm, ResolvedSpec packed, Job job) {
+    /** Blocks until the file is read; gives what becomes of the start. */
+    CompletionStage<Plan> beside(BundleSupply supply, CompletionStage<Plan> start) throws IOException {
+        start.thenAccept(job::partial);
+        try {
+            supply.finish(job::progress);
+            return start;
+        } catch (IOException | RuntimeException e) {
+            String fate = start.exceptionally(failure -> null)
+                    .thenCompose(over -> takeBack())
+                    .exceptionally(failure -> "; VM " + vm + " lacks parts: 'stardust rm --force " + vm + "'")
+                    .toCompletableFuture()
+                    .join();
+            throw new IOException(e.getMessage() + fate, e);
+        }
+    }
+
+    private CompletionStage<String> takeBack() {
+        return member.catalog().current().thenCompose(picture -> {
+            VmEntry entry = picture.vms().get(vm);
+            // Somebody else may have the name by now.
+            if (entry == null
+                    || !entry.spec().disks().equals(packed.disks())
+                    || !Objects.equals(entry.spec().memory(), packed.memory())) {
+                return CompletableFuture.completedStage("");
+            }
+            CompletionStage<?> gone =
+                    member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo));
+            for (VolumeMount volume : entry.spec().extras().volumes()) {
+                if (!before.volumes().containsKey(volume.name())) {
+                    gone = gone.thenCompose(
+                            done -> VolumeRemoval.remove(member.catalog(), member.hostDesk(), volume.name()));
+                }
+            }
+            return gone.thenApply(done -> "; VM " + vm + ", which had started, was removed");
+        });
+    }
+}

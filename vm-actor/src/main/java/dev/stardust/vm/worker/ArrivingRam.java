@@ -1,0 +1,87 @@
+package dev.stardust.vm.worker;
+
+import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.hypervisor.libc.Errno;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.memory.Arrival;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import jnr.ffi.LibraryLoader;
+
+/** In a worker: the RAM of a machine of KVM whose base is still being filled, served by {@code src/memory/arrive.c}. */
+public final class ArrivingRam implements Arrival {
+    static final Path DEVICE = Path.of("/dev/userfaultfd");
+
+    /** Of {@code linux/userfaultfd.h}: USERFAULTFD_IOC_NEW, UFFDIO_API, UFFDIO_REGISTER, UFFDIO_WAKE. */
+    static final long[] IOCTLS = {0xAA00, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
+
+    private static final String LIBRARY = "libarrive.so";
+
+    /** {@code arrive.h}; public only because jnr-ffi implements it from another class loader. */
+    public interface Library {
+        long arrival_begin(long ram, long bytes, byte[] base, byte[] here, byte[] wanted, int once);
+
+        int arrival_is_whole(long arrival);
+
+        void arrival_end(long arrival);
+    }
+
+    private final Library library;
+    private long arrival;
+
+    /** @param once whether this process is to be unable to do the like from now on */
+    ArrivingRam(GuestMemory memory, Path base, Path folder, boolean once) throws IOException {
+        Path file = Files.createTempDirectory("stardust-arrive-").resolve(LIBRARY);
+        try (InputStream in = ArrivingRam.class.getResourceAsStream(LIBRARY)) {
+            Files.copy(in, file);
+            library = LibraryLoader.create(Library.class).load(file.toString());
+            arrival = library.arrival_begin(
+                    memory.address(),
+                    memory.sizeBytes(),
+                    text(base),
+                    text(ArrivingFile.here(base)),
+                    text(ArrivingFile.wanted(folder)),
+                    once ? 1 : 0);
+            if (arrival == 0) {
+                throw new IOException("cannot run before all memory is here (" + Errno.text(Libc.errno())
+                        + "): start the node with --lazy-from-mib off");
+            }
+        } finally {
+            FileTree.delete(file.getParent());
+        }
+    }
+
+    /** Whether this host lets its workers wait for pages. */
+    public static boolean isPossible() {
+        try {
+            FileChannel.open(DEVICE, StandardOpenOption.READ, StandardOpenOption.WRITE)
+                    .close();
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static byte[] text(Path path) {
+        return (path + "\0").getBytes(StandardCharsets.UTF_8);
+    }
+
+    @Override
+    public synchronized boolean isWhole() {
+        return arrival != 0 && library.arrival_is_whole(arrival) != 0;
+    }
+
+    @Override
+    public synchronized void close() {
+        if (arrival != 0) {
+            library.arrival_end(arrival);
+            arrival = 0;
+        }
+    }
+}

@@ -1,0 +1,40 @@
+package dev.stardust.vm.worker;
+
+import dev.stardust.hypervisor.libc.HostSystem;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Where no kernel ends a worker's QEMUs with it, its node does: by empty files {@code child-PID-START} in the worker's folder. */
+final class Orphans {
+    private static final Pattern NAME = Pattern.compile("child-([0-9]{1,18})-([0-9]{1,18})");
+
+    private Orphans() {}
+
+    static void note(Path worker, long pid) {
+        ProcessId.of(pid).ifPresent(child -> {
+            try {
+                Files.createFile(worker.resolve("child-" + pid + "-" + child.startTicks()));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+
+    /** Not on Linux, where a confined worker must not lead its node to a process. */
+    static void kill(Path worker) throws IOException {
+        if (HostSystem.IS_LINUX) {
+            return;
+        }
+        try (Stream<Path> files = Files.list(worker)) {
+            files.map(file -> NAME.matcher(file.getFileName().toString()))
+                    .filter(Matcher::matches)
+                    .forEach(
+                            name -> new ProcessId(Long.parseLong(name.group(1)), Long.parseLong(name.group(2))).kill());
+        }
+    }
+}

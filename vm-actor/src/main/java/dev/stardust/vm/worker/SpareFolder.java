@@ -1,0 +1,68 @@
+package dev.stardust.vm.worker;
+
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.NativeException;
+import java.io.IOException;
+import java.lang.ref.Reference;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The folder that a strict worker may write to before its VM is known. A rule of Landlock belongs to a folder and not to its name, so it
+ * takes the place of the VM's.
+ */
+final class SpareFolder {
+    private static final Logger LOG = LoggerFactory.getLogger(SpareFolder.class);
+    private static final int SYS_RENAMEAT2 = 316;
+    private static final int AT_FDCWD = -100;
+    private static final int RENAME_EXCHANGE = 2;
+
+    private SpareFolder() {}
+
+    static Path of(Path worker) {
+        return worker.resolve("spare");
+    }
+
+    /** Makes it that of a VM that has no machine; each of its files is at its path at all times. Returns whether it could. */
+    static boolean give(Path worker, CreateMachine vm) {
+        Path spare = of(worker);
+        try (Stream<Path> files = Files.list(vm.folder())) {
+            for (Path file : files.toList()) {
+                Files.createLink(spare.resolve(file.getFileName()), file);
+            }
+            NativeFile.syncDirectory(spare);
+            exchange(spare, vm.folder());
+            NativeFile.syncDirectory(vm.folder().getParent());
+            FileTree.delete(spare);
+            return true;
+        } catch (IOException | NativeException e) {
+            LOG.info("VM {} gets a new worker: {}", vm.vm(), e.toString());
+            return false;
+        }
+    }
+
+    private static void exchange(Path one, Path other) {
+        ByteBuffer first = Libc.cString(one.toString());
+        ByteBuffer second = Libc.cString(other.toString());
+        try {
+            Libc.check(
+                    Libc.C.syscall(
+                            SYS_RENAMEAT2,
+                            AT_FDCWD,
+                            Libc.address(first),
+                            AT_FDCWD,
+                            Libc.address(second),
+                            RENAME_EXCHANGE,
+                            0),
+                    "exchanging " + one + " and " + other);
+        } finally {
+            Reference.reachabilityFence(first);
+            Reference.reachabilityFence(second);
+        }
+    }
+}

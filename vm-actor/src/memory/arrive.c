@@ -1,0 +1,198 @@
+/* userfaultfd(2) only makes threads wait here. No page is copied: a piece that has come is mapped from the file over what was waited at,
+   so VMs share it like any base. In C, since a Java thread that waits for a page keeps all others of its JVM from the next safepoint. */
+#define _GNU_SOURCE
+#include "arrive.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <linux/userfaultfd.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#ifndef USERFAULTFD_IOC_NEW /* Headers from before Linux 6.1. */
+#define USERFAULTFD_IOC_NEW _IO(0xAA, 0)
+#endif
+
+enum { SHIFT_AT = 12, WHOLE_AT = 13, PIECES_AT = 16, MOST_PIECES = 16384, HERE_BYTES = PIECES_AT + MOST_PIECES };
+enum { LEAST_SHIFT = 16, MOST_SHIFT = 32, SOON_NS = 100000, LATEST_NS = 20000000 };
+enum { UNTOUCHED, AWAITED, MAPPED };
+
+static const char magic_and_version[SHIFT_AT] = "SDARRIVE\1\0\0";
+
+struct arrival {
+  char *ram;
+  size_t bytes;
+  int base, wanted, faults;
+  _Atomic uint8_t *here;
+  unsigned shift;
+  uint32_t pieces, awaited_count;
+  uint32_t awaited[MOST_PIECES];
+  uint8_t state[MOST_PIECES];
+  atomic_bool ends, whole;
+  pthread_t thread;
+};
+
+static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
+  size_t at = (size_t)first << a->shift;
+  size_t length = (end == a->pieces ? a->bytes : (size_t)end << a->shift) - at;
+  struct uffdio_range range = {.start = (uintptr_t)a->ram + at, .len = length};
+  int flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
+  if (mmap(a->ram + at, length, PROT_READ | PROT_WRITE, flags, a->base, (off_t)at) == MAP_FAILED
+      || ioctl(a->faults, UFFDIO_WAKE, &range) < 0) {
+    perror("cannot map the guest's memory (is vm.max_map_count below 65530?)");
+    _exit(1);
+  }
+  memset(a->state + first, MAPPED, end - first);
+}
+
+/* Whether any piece is newly waited for. */
+static bool note_faults(struct arrival *a) {
+  uint32_t before = a->awaited_count;
+  struct uffd_msg fault;
+  while (read(a->faults, &fault, sizeof fault) == sizeof fault) {
+    uint64_t piece = (fault.arg.pagefault.address - (uintptr_t)a->ram) >> a->shift;
+    if (piece < a->pieces && a->state[piece] == UNTOUCHED) {
+      a->state[piece] = AWAITED;
+      a->awaited[a->awaited_count++] = (uint32_t)piece;
+    }
+  }
+  /* What a full disk does not take comes in its turn. */
+  return a->awaited_count > before && write(a->wanted, a->awaited + before, (a->awaited_count - before) * sizeof(uint32_t)) > 0;
+}
+
+static void map_awaited(struct arrival *a) {
+  for (uint32_t i = a->awaited_count; i-- > 0;) {
+    uint32_t piece = a->awaited[i];
+    if (a->here[PIECES_AT + piece]) {
+      map_pieces(a, piece, piece + 1);
+      a->awaited[i] = a->awaited[--a->awaited_count];
+    }
+  }
+}
+
+static void map_rest(struct arrival *a) {
+  for (uint32_t piece = 0; piece < a->pieces; piece++) {
+    uint32_t first = piece;
+    while (piece < a->pieces && a->state[piece] != MAPPED) piece++;
+    if (piece > first) map_pieces(a, first, piece);
+  }
+}
+
+static void close_files(struct arrival *a) {
+  close(a->base);
+  close(a->wanted);
+  close(a->faults);
+  if (a->here != MAP_FAILED) munmap(a->here, HERE_BYTES);
+}
+
+static void *serve(void *argument) {
+  struct arrival *a = argument;
+  long nap_ns = SOON_NS;
+  while (!a->ends && !a->here[WHOLE_AT]) {
+    struct pollfd faults = {.fd = a->faults, .events = POLLIN};
+    ppoll(&faults, 1, &(struct timespec){.tv_nsec = a->awaited_count ? nap_ns : LATEST_NS}, NULL);
+    if (note_faults(a)) {
+      nap_ns = SOON_NS;
+    } else if (nap_ns < LATEST_NS) {
+      nap_ns += nap_ns / 8;
+    }
+    map_awaited(a);
+  }
+  if (!a->ends) {
+    map_rest(a);
+    a->whole = true;
+  }
+  close_files(a);
+  return NULL;
+}
+
+static bool open_here(struct arrival *a, const char *path) {
+  int fd = open(path, O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  errno = EPROTO;
+  if (lseek(fd, 0, SEEK_END) == HERE_BYTES) a->here = mmap(NULL, HERE_BYTES, PROT_READ, MAP_SHARED, fd, 0);
+  close(fd);
+  if (a->here == MAP_FAILED || memcmp(a->here, magic_and_version, SHIFT_AT) != 0) return false;
+  a->shift = a->here[SHIFT_AT];
+  if (a->shift < LEAST_SHIFT || a->shift > MOST_SHIFT || (a->bytes - 1) >> a->shift >= MOST_PIECES) return false;
+  a->pieces = (uint32_t)((a->bytes - 1) >> a->shift) + 1;
+  return a->here[PIECES_AT];
+}
+
+/* By the device: the system call leaves faults of the kernel, such as KVM's, to who has a capability. */
+static bool catch_faults(struct arrival *a) {
+  int device = open("/dev/userfaultfd", O_RDWR | O_CLOEXEC);
+  if (device < 0) return false;
+  a->faults = ioctl(device, USERFAULTFD_IOC_NEW, O_CLOEXEC | O_NONBLOCK);
+  close(device);
+  struct uffdio_api api = {.api = UFFD_API};
+  struct uffdio_register all = {.range = {.start = (uintptr_t)a->ram, .len = a->bytes}, .mode = UFFDIO_REGISTER_MODE_MISSING};
+  int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_NORESERVE;
+  return a->faults >= 0 && ioctl(a->faults, UFFDIO_API, &api) == 0
+      && mmap(a->ram, a->bytes, PROT_READ | PROT_WRITE, flags, -1, 0) != MAP_FAILED && ioctl(a->faults, UFFDIO_REGISTER, &all) == 0;
+}
+
+/* To have the kernel wait at will serves attacks on it: of userfaultfd only waking is left. The worker's own filter refuses other ABIs. */
+static bool never_again(void) {
+  struct sock_filter steps[] = {
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_seccomp, 5, 0),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ioctl, 0, 5),
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1])),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, UFFDIO_WAKE, 3, 0),
+      BPF_STMT(BPF_ALU | BPF_AND | BPF_K, _IOC_TYPEMASK << _IOC_TYPESHIFT),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, UFFDIO << _IOC_TYPESHIFT, 0, 1),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+  };
+  struct sock_fprog filter = {.len = sizeof steps / sizeof *steps, .filter = steps};
+  return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &filter) == 0;
+}
+
+static bool start(struct arrival *a) {
+  map_pieces(a, 0, 1); /* By it a worker finds the RAM in its QEMU. */
+  sigset_t all, before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  errno = pthread_create(&a->thread, NULL, serve, a);
+  pthread_sigmask(SIG_SETMASK, &before, NULL);
+  return errno == 0;
+}
+
+struct arrival *arrival_begin(char *ram, size_t bytes, const char *base, const char *here, const char *wanted, int once) {
+  struct arrival *a = calloc(1, sizeof *a);
+  if (!a) return NULL;
+  a->ram = ram;
+  a->bytes = bytes;
+  a->here = MAP_FAILED;
+  a->faults = -1;
+  a->base = open(base, O_RDONLY | O_CLOEXEC);
+  a->wanted = open(wanted, O_WRONLY | O_APPEND | O_CLOEXEC);
+  if (a->base >= 0 && a->wanted >= 0 && open_here(a, here) && catch_faults(a) && (!once || never_again()) && start(a)) return a;
+  int error = errno;
+  close_files(a);
+  free(a);
+  errno = error;
+  return NULL;
+}
+
+int arrival_is_whole(struct arrival *a) { return a->whole; }
+
+void arrival_end(struct arrival *a) {
+  a->ends = true;
+  pthread_join(a->thread, NULL);
+  free(a);
+}
