@@ -75,7 +75,8 @@ dump_class_archives() {
 # The main version of Java; java itself would take a tenth of a second to say it.
 java_version() {
   local home=${JAVA_HOME:-} line
-  { [ -n "$home" ] && [ -x "$home/bin/java" ]; } || home=$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")
+  { [ -n "$home" ] && [ -x "$home/bin/java" ]; } || home=$(readlink -f "$(command -v java)")
+  home=${home%/bin/java}
   [ -r "$home/release" ] || return 0
   while read -r line; do
     case "$line" in
@@ -147,7 +148,7 @@ run_java() { # what, arguments of the command line
           ;;
       esac
       exec "$(java_bin)" "${cli_flags[@]}" -Xshare:auto -Xlog:cds=off -Xlog:cds+dynamic=off \
-        -XX:SharedArchiveFile="$root/ops/target/archives/cli.jsa" -cp "$(cat "$root/ops/target/classpath")" dev.stardust.ops.cli.Main "$@"
+        -XX:SharedArchiveFile="$root/ops/target/archives/cli.jsa" -cp "$(<"$root/ops/target/classpath")" dev.stardust.ops.cli.Main "$@"
       ;;
     tools)
       local flags=(-Djava.io.tmpdir="$temp" -Dstardust.home="$root" "${access_flags[@]}" "${native_flags[@]}")

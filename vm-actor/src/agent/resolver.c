@@ -71,6 +71,11 @@ static void make_folders(void) {
     }
 }
 
+bool write_over(int fd, const char *text) {
+    ssize_t length = (ssize_t)strlen(text);
+    return write(fd, text, (size_t)length) == length && (lseek(fd, 0, SEEK_END) <= length || ftruncate(fd, length) == 0);
+}
+
 /* Whether all was written. */
 static bool put(const char *file, int flags, const char *text) {
     int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0644);
@@ -80,7 +85,7 @@ static bool put(const char *file, int flags, const char *text) {
         }
         return false;
     }
-    bool whole = write(fd, text, strlen(text)) == (ssize_t)strlen(text);
+    bool whole = write_over(fd, text);
     if (!whole) {
         dprintf(2, "stardust-agent: cannot write %s: %s\n", file, strerror(errno));
     }
@@ -117,7 +122,7 @@ static bool read_hosts(char text[HOSTS_BYTES]) {
     return kept > 0 || append(text, HOSTS_BYTES, "127.0.0.1 localhost\n::1 localhost\n");
 }
 
-static void write_hosts(void) {
+static void write_hosts(bool in_place) {
     static char text[HOSTS_BYTES];
     char address[ADDRESS_BYTES];
     char name[HOST_NAME_MAX + 1] = "";
@@ -129,6 +134,10 @@ static void write_hosts(void) {
     }
     if (!good || !append(text, sizeof text, "%s", given_hosts)) {
         dprintf(2, "stardust-agent: %s is too long to be changed\n", hosts_path);
+        return;
+    }
+    if (in_place) {
+        put(hosts_path, 0, text);
         return;
     }
     if (!put(new_hosts_path, O_TRUNC, text)) {
@@ -173,9 +182,15 @@ void resolver_write_name(const char *name) {
     put("/etc/hostname", O_TRUNC, line);
 }
 
+void resolver_rename(void) {
+    if (getpid() == 1) {
+        write_hosts(true);
+    }
+}
+
 void resolver_write_again(void) {
     if (getpid() == 1 || *given_hosts != 0) {
-        write_hosts();
+        write_hosts(false);
     }
     write_servers();
 }

@@ -15,4 +15,10 @@ bool resolver_use_server(const char *server);
 /* Writes what was given since, or the name of this machine that is another. */
 void resolver_write_again(void);
 
+/* Has /etc/hosts tell the machine's new name, while no program runs that could see half of it. */
+void resolver_rename(void);
+
+/* Makes a text all that an open file has. Had it been emptied or replaced, ext4 would write it to the disk at once. */
+bool write_over(int fd, const char *text);
+
 #endif

@@ -4,6 +4,7 @@
 #include "filesystems.h"
 #include "hold.h"
 #include "network.h"
+#include "poll.h"
 #include "power.h"
 #include "resolver.h"
 #include "setup.h"
@@ -24,7 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LINE_BYTES = 1024, MAX_ENTROPY_BYTES = 4096, FREEZE_LIMIT_S = 60 };
+enum { LINE_BYTES = 1024, MAX_ENTROPY_BYTES = 4096, FREEZE_LIMIT_S = 60, KEEP_IDENTITY_MS = 1000 };
 
 static void done(uint32_t stream) {
     send_frame(F_DONE, stream, NULL, 0);
@@ -145,12 +146,11 @@ static void set_time(const struct frame *frame) {
 
 /* Replaces a small file's content; false with errno. A file that is not there is made if `create`. */
 static bool put_text(const char *path, const char *text, bool create) {
-    int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC | (create ? O_CREAT : 0), 0444);
+    int fd = open(path, O_WRONLY | O_CLOEXEC | (create ? O_CREAT : 0), 0444);
     if (fd < 0) {
         return errno == EROFS || (!create && errno == ENOENT);
     }
-    size_t length = strlen(text);
-    bool good = write(fd, text, length) == (ssize_t)length && fsync(fd) == 0;
+    bool good = write_over(fd, text);
     close(fd);
     return good;
 }
@@ -199,6 +199,20 @@ static void new_host_keys(void) {
     }
 }
 
+/* Not at once: an emulated guest that has just gone on takes a third of a second to reach its disk. */
+static void keep_identity(void) {
+    static const char *const files[] = {"/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/hostname", "/etc/hosts"};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        int fd = open(files[i], O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+        if (fd >= 0) {
+            fsync(fd);
+            close(fd);
+        }
+    }
+}
+
+static struct timer keeping = {.fire = keep_identity};
+
 /* The identity that was given last: a host that has lost count gives it again, a clone has that of the guest it is one of. */
 static char identity[33];
 
@@ -226,7 +240,8 @@ static void new_identity(const struct frame *frame) {
                    && (sethostname(name, strlen(name)) < 0 || !put_text("/etc/hostname", name, true))) {
             fail(frame->stream, errno, "cannot set the host's name");
         } else {
-            resolver_write_again();
+            resolver_rename();
+            timer_set(&keeping, KEEP_IDENTITY_MS);
             new_host_keys();
             memcpy(identity, id, sizeof identity);
             done(frame->stream);

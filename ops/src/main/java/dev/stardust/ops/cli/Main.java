@@ -1,10 +1,13 @@
 package dev.stardust.ops.cli;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Named;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URI;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.util.Arrays;
@@ -39,13 +42,23 @@ public final class Main {
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
         String[] args = ShortForms.spelledOut(typed);
         // Beside picocli, which takes as long to begin.
-        Thread warmUp = new Thread(worksOnStore(args) ? LocalStore::warmUp : ObjectMapper::new, "warm-up");
+        Thread warmUp = new Thread(worksOnStore(args) ? LocalStore::warmUp : Main::warmUp, "warm-up");
         warmUp.setDaemon(true);
         warmUp.setUncaughtExceptionHandler((thread, failure) -> {
             // The command will meet the same, and tell it.
         });
         warmUp.start();
         System.exit(run(args));
+    }
+
+    /** Loads what a request takes; none is made. */
+    private static void warmUp() {
+        try {
+            Api.JSON.treeToValue(Api.JSON.readTree(Api.JSON.writeValueAsBytes(new Named(""))), Named.class);
+            URI.create("http://localhost/").toURL().openConnection();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static boolean worksOnStore(String... args) {

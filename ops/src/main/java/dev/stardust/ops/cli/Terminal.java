@@ -3,6 +3,7 @@ package dev.stardust.ops.cli;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.jline.terminal.spi.SystemStream;
 import org.jline.terminal.spi.TerminalProvider;
 
@@ -19,7 +20,9 @@ final class Terminal {
     static boolean isTerminal(int fd) {
         try {
             if (!HostSystem.IS_LINUX) {
-                return TerminalProvider.load("jni").isSystemStream(SystemStream.values()[fd]);
+                return TerminalProvider.load("jni")
+                        .isSystemStream(List.of(SystemStream.Input, SystemStream.Output, SystemStream.Error)
+                                .get(fd));
             }
             String target =
                     Files.readSymbolicLink(Path.of("/proc/self/fd/" + fd)).toString();

@@ -53,7 +53,8 @@ public final class ArrivingRam implements Arrival {
                         + "): start the node with --lazy-from-mib off");
             }
         } finally {
-            FileTree.delete(file.getParent());
+            Files.deleteIfExists(file);
+            Files.delete(file.getParent());
         }
     }
 
