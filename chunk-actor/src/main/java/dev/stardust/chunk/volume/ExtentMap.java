@@ -1,5 +1,7 @@
 package dev.stardust.chunk.volume;
 
+import dev.stardust.hypervisor.libc.HostSystem;
+import java.nio.file.Files;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.FastCdc;
@@ -62,7 +64,11 @@ public final class ExtentMap implements Extents {
     private final int count;
     private final long sizeBytes;
 
-    private ExtentMap(ByteBuffer bytes) {
+    /** The file, if the bytes are a copy of it; else null. */
+private final Path copied;
+
+private ExtentMap(ByteBuffer bytes, Path copied) {
+this.copied = copied;
         this.bytes = bytes;
         count = count(bytes);
         sizeBytes = bytes.getLong(16);
@@ -140,7 +146,9 @@ public final class ExtentMap implements Extents {
             if (channel.size() < HEADER_BYTES || channel.size() > Integer.MAX_VALUE) {
                 throw new CorruptChunkException(file + " of " + channel.size() + " bytes is no extent map");
             }
-            MappedByteBuffer b = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
+            // Windows neither replaces nor deletes a file that is mapped, and Java unmaps it at no certain time.
+boolean copies = HostSystem.HERE == HostSystem.WINDOWS;
+ByteBuffer b = copies ? ByteBuffer.wrap(Files.readAllBytes(file)) : channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
             b.order(ByteOrder.LITTLE_ENDIAN);
             if (b.getLong(0) != MAGIC) {
                 throw new CorruptChunkException(file + " is no extent map");
@@ -149,7 +157,7 @@ public final class ExtentMap implements Extents {
                 throw new CorruptChunkException(file + " is damaged: wrong checksum");
             }
             UnsupportedVersionException.check(file, b.getInt(8), ARRIVING);
-            ExtentMap map = new ExtentMap(b);
+            ExtentMap map = new ExtentMap(b, copies ? file : null);
             map.check(file);
             return map;
         }
@@ -215,14 +223,26 @@ public final class ExtentMap implements Extents {
 
     @Override
     public boolean isHere(int i) {
-        if (bytes.getInt(8) == ARRIVING && bytes.getInt(entry(i) + HERE_AT) == 0) {
-            return false;
+        if (bytes.getInt(8) == ARRIVING && bytes.getInt(entry(i) + HERE_AT) == 0) { return copied != null && cameSince(i);
         }
         VarHandle.acquireFence(); // Its place was noted before.
         return true;
     }
 
-    int segment(int i) {
+    private boolean cameSince(int i) {
+ByteBuffer now = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+try (FileChannel channel = FileChannel.open(copied)) {
+channel.read(now, entry(i));
+if (now.getInt(HERE_AT) == 0) { return false; }
+channel.read(now.clear(), entry(i)); // Its place was noted before.
+} catch (IOException e) { return false; }
+bytes.putLong(placeAt(i), now.getLong(PLACE_AT));
+VarHandle.releaseFence();
+bytes.putInt(hereAt(i), 1);
+return true;
+}
+
+int segment(int i) {
         return bytes.getInt(entry(i) + PLACE_AT);
     }
 
