@@ -144,11 +144,11 @@ static void set_time(const struct frame *frame) {
 
 /* --- identity, after a clone --- */
 
-/* Replaces a small file's content; false with errno. A file that is not there is made if `create`. */
+/* Replaces a small file's content; false with errno. A file that is not there is made if `create`, and its folder is there. */
 static bool put_text(const char *path, const char *text, bool create) {
     int fd = open(path, O_WRONLY | O_CLOEXEC | (create ? O_CREAT : 0), 0444);
     if (fd < 0) {
-        return errno == EROFS || (!create && errno == ENOENT);
+        return errno == EROFS || errno == ENOENT;
     }
     bool good = write_over(fd, text);
     close(fd);
@@ -234,11 +234,10 @@ static void new_identity(const struct frame *frame) {
         hold_became(LIFE_COPY);
         if (!stir(frame)) {
             fail(frame->stream, errno, "cannot stir the random numbers");
-        } else if (!new_machine_id()) {
-            fail(frame->stream, errno, "cannot write the machine id");
-        } else if (name != NULL
-                   && (sethostname(name, strlen(name)) < 0 || !put_text("/etc/hostname", name, true))) {
+        } else if (name != NULL && sethostname(name, strlen(name)) < 0) {
             fail(frame->stream, errno, "cannot set the host's name");
+        } else if (!new_machine_id() || (name != NULL && !put_text("/etc/hostname", name, true))) {
+            fail(frame->stream, errno, "cannot write the machine's id and name");
         } else {
             resolver_rename();
             timer_set(&keeping, KEEP_IDENTITY_MS);

@@ -1,19 +1,20 @@
 package dev.stardust.chaos.bench;
 
-import java.util.List;
-import dev.stardust.chaos.soak.Version;
 import dev.stardust.chaos.report.GuestRunner;
-import dev.stardust.ops.demo.GuestLog;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
-import java.nio.file.Path;
-import dev.stardust.chunk.arrival.ArrivingFile;
-import java.util.stream.Collectors;
-import java.nio.file.Files;
 import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.soak.Version;
+import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
 /** Starts of the test guest from much memory that is not on the host as a file yet, and many starts at once. */
 record LargeStates(LocalCluster cluster, Consumer<String> type) {
     private static final int LIMIT_MS = 300_000;
@@ -29,30 +30,52 @@ record LargeStates(LocalCluster cluster, Consumer<String> type) {
                     type.accept("clone large-1 --name next");
                     speaks("next");
                 });
-                LocalCluster.await("it is whole", LIMIT_MS, () -> Stream.of(bases.toFile().list()).filter(ArrivingFile::is).allMatch(name -> Files.exists(bases.resolve(name.replace(ArrivingFile.END, "")))));
+                LocalCluster.await(
+                        "it is whole", LIMIT_MS, () -> Stream.of(bases.toFile().list())
+                                .filter(ArrivingFile::is)
+                                .allMatch(name -> Files.exists(bases.resolve(name.replace(ArrivingFile.END, "")))));
             });
             type.accept("rm --force next");
-            for (String file : bases.toFile().list()) { Files.delete(bases.resolve(file)); }
+            for (String file : bases.toFile().list()) {
+                Files.delete(bases.resolve(file));
+            }
         }
         if (GuestRunner.kvm().usable()) {
             start("small", "64MiB", "rate_mibs=0 tick_us=1000000");
-            String all = IntStream.rangeClosed(1, 100).mapToObj(n -> " many-" + n).collect(Collectors.joining());
+            String all =
+                    IntStream.rangeClosed(1, 100).mapToObj(n -> " many-" + n).collect(Collectors.joining());
             for (int round = 0; round <= rounds; round++) {
-                took.time("`clone --count 100` of a running one of 64 MiB; goal 3,000", () -> type.accept("clone small --name many --count 100"));
+                took.time(
+                        "`clone --count 100` of a running one of 64 MiB; goal 3,000",
+                        () -> type.accept("clone small --name many --count 100"));
                 type.accept("rm --force" + all);
             }
         }
-        ReportTable table = new ReportTable("test guest on " + (GuestRunner.kvm().usable() ? "KVM" : "QEMU"), "ms");
+        ReportTable table =
+                new ReportTable("test guest on " + (GuestRunner.kvm().usable() ? "KVM" : "QEMU"), "ms");
         took.names().forEach(what -> table.row(what, took.cell(what)));
         return table;
     }
 
     private void start(String vm, String memory, String words) {
-        Version.today().run(cluster.members().get(0), cluster.tokenFile(), "run", "--name", vm, "--memory", memory, "--args", words);
+        Version.today()
+                .run(
+                        cluster.members().get(0),
+                        cluster.tokenFile(),
+                        "run",
+                        "--name",
+                        vm,
+                        "--memory",
+                        memory,
+                        "--args",
+                        words);
         speaks(vm);
     }
 
     private void speaks(String vm) {
-        LocalCluster.await(vm + " speaks", LIMIT_MS, () -> GuestLog.read(cluster.members().get(0).serialLog(vm)).last().isPresent());
+        LocalCluster.await(vm + " speaks", LIMIT_MS, () -> GuestLog.read(
+                        cluster.members().get(0).serialLog(vm))
+                .last()
+                .isPresent());
     }
 }

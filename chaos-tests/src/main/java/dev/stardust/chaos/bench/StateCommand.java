@@ -30,13 +30,19 @@ final class StateCommand implements Callable<Integer> {
 
     enum Part {
         SAVES,
-        STARTS, BOOTS, LARGE
+        STARTS,
+        BOOTS,
+        LARGE
     }
 
     @Option(names = "--rounds", paramLabel = "N", description = "of each, after one to warm up (default 5)")
     private int rounds = 5;
 
-    @Option(names = "--parts", paramLabel = "PART", split = ",", description = "of saves, starts, boots, large (default: all)")
+    @Option(
+            names = "--parts",
+            paramLabel = "PART",
+            split = ",",
+            description = "of saves, starts, boots, large (default: all)")
     private List<Part> parts = List.of(Part.values());
 
     @Override
@@ -70,7 +76,9 @@ final class StateCommand implements Callable<Integer> {
             if (parts.contains(Part.BOOTS)) {
                 report.add(boots(type, folder.resolve("boot.yaml")));
             }
-if (parts.contains(Part.LARGE)) { report.add(new LargeStates(cluster, type).measure(rounds)); }
+            if (parts.contains(Part.LARGE)) {
+                report.add(new LargeStates(cluster, type).measure(rounds));
+            }
         }
         report.write(Report.home());
         return 0;

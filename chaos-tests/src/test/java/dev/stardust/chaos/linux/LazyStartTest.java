@@ -80,6 +80,7 @@ class LazyStartTest {
                 .run(JvmOptions.ofNative(), "pack", vm, "-o", file().toString(), "--sign", key)
                 .ok();
         pair.remove(vm);
+        Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"));
         return Files.readAllBytes(file());
     }
 
@@ -106,7 +107,7 @@ class LazyStartTest {
                 .ok();
         form(2);
         byte[] bundle = packed("lazy");
-        Files.copy(folder.resolve("alice.pub"), node.data().resolve("trusted-signers"));
+
         int heldAt = new String(bundle, StandardCharsets.ISO_8859_1)
                 .indexOf(new String(goods, 20 << 20, 32, StandardCharsets.ISO_8859_1));
         assertTrue(heldAt > 0);

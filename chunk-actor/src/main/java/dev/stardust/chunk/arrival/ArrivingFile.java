@@ -82,6 +82,11 @@ public final class ArrivingFile implements AutoCloseable {
         }
     }
 
+    /** Those that {@link #create} reads. */
+    public static List<ChunkId> firstChunks(Manifest manifest) {
+        return extents(manifest, shift(manifest), 0).mapToObj(manifest::id).toList();
+    }
+
     /** Deletes both files. */
     public static void delete(Path file) throws IOException {
         Files.deleteIfExists(here(file));

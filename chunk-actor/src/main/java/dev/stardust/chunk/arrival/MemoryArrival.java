@@ -6,21 +6,20 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.IntStream;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +31,7 @@ public final class MemoryArrival implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryArrival.class);
     private static final long BATCH_BYTES = 2 << 20;
     private static final long LOOK_NS = TimeUnit.MICROSECONDS.toNanos(300);
-    private static final long LATE_MS = 2_000;
+    private static final int MOST_AWAITED = 64;
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     /** Hears how it goes, on threads that must not wait. */
@@ -50,8 +49,8 @@ public final class MemoryArrival implements AutoCloseable {
     private final Listener listener;
     private final int batch;
 
-    /** Their folders, and how many bytes are read of what each wants. */
-    private final Map<Path, Long> readers = new ConcurrentHashMap<>();
+    /** By their folders. */
+    private final Map<Path, WantedPieces> readers = new ConcurrentHashMap<>();
 
     private final AtomicInteger threads = new AtomicInteger(2);
 
@@ -63,6 +62,7 @@ public final class MemoryArrival implements AutoCloseable {
     private final ArrivalOrder ahead;
 
     private volatile boolean over;
+    private final AtomicBoolean complained = new AtomicBoolean();
 
     /**
      * One that has not begun.
@@ -83,13 +83,13 @@ public final class MemoryArrival implements AutoCloseable {
 
     /** Begins. */
     public void start() {
-        thread("memory-awaited", true);
-        thread("memory-ahead", false);
+        thread("memory-awaited", this::bringAwaited);
+        thread("memory-ahead", this::bringAhead);
     }
 
     /** Brings first what the reader with that folder wants, from the start of its list. */
     public void add(Path reader) {
-        readers.put(reader, 0L);
+        readers.put(reader, new WantedPieces(reader));
     }
 
     /** The folders of its readers; to remove one forgets it. */
@@ -112,106 +112,103 @@ public final class MemoryArrival implements AutoCloseable {
         return over;
     }
 
-    private void thread(String name, boolean urgent) {
-        Thread thread = new Thread(() -> work(urgent), name);
+    private void thread(String name, Consumer<NativeBuffer> work) {
+        Thread thread = new Thread(
+                () -> {
+                    work.accept(new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
+                    if (threads.decrementAndGet() == 0) {
+                        end();
+                    }
+                },
+                name);
         thread.setDaemon(true);
         thread.start();
     }
 
-    private void work(boolean urgent) {
-        NativeBuffer scratch = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
-        while (!over && !isFilled()) {
-            int[] pieces = next(urgent);
-            if (pieces.length == 0) {
-                LockSupport.parkNanos(LOOK_NS);
-            } else {
-                bring(pieces, scratch, urgent);
-            }
-        }
-        if (threads.decrementAndGet() == 0) {
-            end();
-        }
+    private synchronized boolean goesOn() {
+        return !over && !lacking.isEmpty();
     }
 
-    private synchronized boolean isFilled() {
-        return lacking.isEmpty();
+    private synchronized boolean lacks(int piece) {
+        return lacking.get(piece);
     }
 
     private synchronized void came(int piece) {
         lacking.clear(piece);
     }
 
-    private synchronized int[] next(boolean urgent) {
-        if (urgent) {
-            readWishes();
-        }
-        int[] pieces = urgent ? awaited.takeAwaited(batch) : ahead.takeAhead(batch, System.nanoTime());
-        return IntStream.of(pieces).filter(lacking::get).toArray();
+    private synchronized int[] nextAhead() {
+        return ahead.takeAhead(batch, System.nanoTime());
     }
 
-    private void readWishes() {
-        readers.forEach((reader, read) -> {
-            int[] pieces = wanted(reader, read);
-            if (pieces.length > 0) {
-                readers.replace(reader, read, read + (long) pieces.length * Integer.BYTES);
-                awaited.await(pieces, System.nanoTime());
-                listener.touched(pieces);
-            }
-        });
+    private synchronized int[] nextAwaited(int most) {
+        for (WantedPieces reader : readers.values()) {
+            int[] pieces = reader.news();
+            awaited.await(pieces, System.nanoTime());
+            listener.touched(pieces);
+        }
+        return awaited.takeAwaited(most);
     }
 
-    /** A worker writes that file, so anything may be in it. */
-    private static int[] wanted(Path reader, long from) {
-        Path list = ArrivingFile.wanted(reader);
-        long end = Math.min(list.toFile().length(), (long) ArrivingFile.MOST_PIECES * Integer.BYTES);
-        if (end - from < Integer.BYTES) {
-            return new int[0];
-        }
-        try (FileChannel in = FileChannel.open(list)) {
-            ByteBuffer numbers = ByteBuffer.allocate((int) (end - from)).order(ByteOrder.LITTLE_ENDIAN);
-            in.read(numbers, from);
-            int[] pieces = new int[numbers.flip().limit() / Integer.BYTES];
-            numbers.asIntBuffer().get(pieces);
-            return pieces;
-        } catch (IOException e) {
-            return new int[0]; // Its VM was removed just now.
-        }
-    }
-
-    private void bring(int[] pieces, NativeBuffer scratch, boolean urgent) {
-        CompletableFuture<?> coming = source.bring(file.chunks(pieces)).toCompletableFuture();
-        if (filled(coming, pieces, scratch, true)) {
-            return;
-        }
-        Set<Path> waiting = urgent ? readers() : Set.of();
-        do {
-            waiting.forEach(reader -> listener.isLate(reader, true));
-            if (coming.isDone()) {
+    private void bringAhead(NativeBuffer scratch) {
+        while (goesOn()) {
+            int[] pieces = nextAhead();
+            while (goesOn() && !filled(ask(pieces), scratch, pieces)) {
                 LockSupport.parkNanos(RETRY_NS);
-                coming = source.bring(file.chunks(pieces)).toCompletableFuture();
             }
-        } while (!over && !filled(coming, pieces, scratch, false));
-        waiting.forEach(reader -> listener.isLate(reader, false));
+        }
     }
 
-    private boolean filled(CompletableFuture<?> coming, int[] pieces, NativeBuffer scratch, boolean first) {
+    /** Each piece by itself: one that does not come keeps no other from its guest. */
+    private void bringAwaited(NativeBuffer scratch) {
+        Map<Integer, CompletableFuture<?>> coming = new HashMap<>();
+        BitSet open = new BitSet();
+        BitSet openBefore = new BitSet();
+        for (long lookedNs = System.nanoTime(); goesOn(); LockSupport.parkNanos(LOOK_NS)) {
+            for (int piece : nextAwaited(Math.max(0, MOST_AWAITED - coming.size()))) {
+                open.set(piece);
+                coming.put(piece, ask(piece));
+            }
+            for (int piece : List.copyOf(coming.keySet())) {
+                if (coming.get(piece).isDone() && filled(coming.remove(piece), scratch, piece)) {
+                    open.clear(piece);
+                }
+            }
+            if (System.nanoTime() - lookedNs > RETRY_NS) {
+                lookedNs = System.nanoTime();
+                open.stream().forEach(piece -> coming.computeIfAbsent(piece, this::ask));
+                openBefore.and(open);
+                tellLate(openBefore);
+                openBefore.or(open);
+            }
+        }
+        tellLate(new BitSet());
+    }
+
+    private void tellLate(BitSet pieces) {
+        readers.forEach((reader, wanted) -> wanted.tellIfLate(pieces, late -> listener.isLate(reader, late)));
+    }
+
+    private CompletableFuture<?> ask(int... pieces) {
+        return CompletableFuture.completedFuture(file.chunks(pieces)).thenCompose(source::bring);
+    }
+
+    private boolean filled(CompletableFuture<?> coming, NativeBuffer scratch, int... pieces) {
         try {
-            coming.copy().orTimeout(LATE_MS, TimeUnit.MILLISECONDS).join();
+            coming.join();
             for (int piece : pieces) {
-                file.fill(piece, source, scratch);
-                came(piece);
+                if (lacks(piece)) {
+                    file.fill(piece, source, scratch);
+                    came(piece);
+                }
             }
             return true;
         } catch (IOException | RuntimeException e) {
-            boolean slow = Causes.of(e) instanceof TimeoutException;
-            String why =
-                    "a part of the saved memory " + (slow ? "is slow to come" : "does not come: " + Causes.text(e));
-            if (first) {
+            String why = "a part of the saved memory does not come: " + Causes.text(e);
+            if (!complained.getAndSet(true)) {
                 LOG.warn("{}: {}", whole, why);
             }
-            if (!slow) {
-                outcome.getAndSet(new CompletableFuture<>()).completeExceptionally(new IOException(why, e));
-            }
+            outcome.getAndSet(new CompletableFuture<>()).completeExceptionally(new IOException(why, e));
             return false;
         }
     }

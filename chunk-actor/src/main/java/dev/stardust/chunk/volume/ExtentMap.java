@@ -1,7 +1,5 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.hypervisor.libc.HostSystem;
-import java.nio.file.Files;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.FastCdc;
@@ -12,12 +10,13 @@ import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.UnsupportedVersionException;
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Optional;
@@ -65,10 +64,10 @@ public final class ExtentMap implements Extents {
     private final long sizeBytes;
 
     /** The file, if the bytes are a copy of it; else null. */
-private final Path copied;
+    private final Path copied;
 
-private ExtentMap(ByteBuffer bytes, Path copied) {
-this.copied = copied;
+    private ExtentMap(ByteBuffer bytes, Path copied) {
+        this.copied = copied;
         this.bytes = bytes;
         count = count(bytes);
         sizeBytes = bytes.getLong(16);
@@ -147,8 +146,10 @@ this.copied = copied;
                 throw new CorruptChunkException(file + " of " + channel.size() + " bytes is no extent map");
             }
             // Windows neither replaces nor deletes a file that is mapped, and Java unmaps it at no certain time.
-boolean copies = HostSystem.HERE == HostSystem.WINDOWS;
-ByteBuffer b = copies ? ByteBuffer.wrap(Files.readAllBytes(file)) : channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
+            boolean copies = HostSystem.HERE == HostSystem.WINDOWS;
+            ByteBuffer b = copies
+                    ? ByteBuffer.wrap(Files.readAllBytes(file))
+                    : channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
             b.order(ByteOrder.LITTLE_ENDIAN);
             if (b.getLong(0) != MAGIC) {
                 throw new CorruptChunkException(file + " is no extent map");
@@ -223,26 +224,31 @@ ByteBuffer b = copies ? ByteBuffer.wrap(Files.readAllBytes(file)) : channel.map(
 
     @Override
     public boolean isHere(int i) {
-        if (bytes.getInt(8) == ARRIVING && bytes.getInt(entry(i) + HERE_AT) == 0) { return copied != null && cameSince(i);
+        if (bytes.getInt(8) == ARRIVING && bytes.getInt(entry(i) + HERE_AT) == 0) {
+            return copied != null && cameSince(i);
         }
         VarHandle.acquireFence(); // Its place was noted before.
         return true;
     }
 
     private boolean cameSince(int i) {
-ByteBuffer now = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-try (FileChannel channel = FileChannel.open(copied)) {
-channel.read(now, entry(i));
-if (now.getInt(HERE_AT) == 0) { return false; }
-channel.read(now.clear(), entry(i)); // Its place was noted before.
-} catch (IOException e) { return false; }
-bytes.putLong(placeAt(i), now.getLong(PLACE_AT));
-VarHandle.releaseFence();
-bytes.putInt(hereAt(i), 1);
-return true;
-}
+        ByteBuffer now = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        try (FileChannel channel = FileChannel.open(copied)) {
+            channel.read(now, entry(i));
+            if (now.getInt(HERE_AT) == 0) {
+                return false;
+            }
+            channel.read(now.clear(), entry(i)); // Its place was noted before.
+        } catch (IOException e) {
+            return false;
+        }
+        bytes.putLong(placeAt(i), now.getLong(PLACE_AT));
+        VarHandle.releaseFence();
+        bytes.putInt(hereAt(i), 1);
+        return true;
+    }
 
-int segment(int i) {
+    int segment(int i) {
         return bytes.getInt(entry(i) + PLACE_AT);
     }
 

@@ -126,6 +126,8 @@ class MemoryArrivalTest {
             assertTrue(late.isEmpty());
             want(2);
             assertTrue(late.take());
+            want(160);
+            awaitHere(160);
             assertFalse(isHere(2) || isHere(152) || Files.exists(whole));
             away.clear();
             while (!arrival.isOver()) {

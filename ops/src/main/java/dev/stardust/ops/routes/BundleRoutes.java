@@ -203,26 +203,25 @@ final class BundleRoutes {
         }
         wanted.put("name", name).put("base", packed.name());
         String root = bundle.file().root();
-        boolean trusted = bundle.file().signerOf(signers()) != null;
-        if (forRuns.knows(root, bundle.vm()) || !startsEarly(bundle, trusted)) {
+
+        if (forRuns.knows(root, bundle.vm()) || !startsEarly(bundle)) {
             forRuns.take(root, bundle.contents(), bundle.vm(), member.chunks().tier(), job::progress);
             return deployments.run(wanted, bundle.moment(), job);
         }
         try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), member.chunks())) {
-            supply.offer(trusted);
-            CompletionStage<Plan> started = new EarlyRun(member, picture, name, packed, job)
-                    .beside(supply, deployments.run(wanted, bundle.moment(), job));
+            supply.offer();
+            CompletableFuture<Plan> started =
+                    deployments.run(wanted, bundle.moment(), job).toCompletableFuture();
+            new EarlyRun(member, picture, name, packed, job).beside(supply, started);
             forRuns.note(root, bundle.vm());
             return started;
         }
     }
 
-    /** What other hosts have is not known here, and a stranger's VM must not read it by naming it. */
-    private boolean startsEarly(Opened bundle, boolean trusted) {
+    private boolean startsEarly(Opened bundle) throws IOException {
         long leastBytes =
                 settings.lazyFromBytes() / (BundleFile.isOnWeb(bundle.file().toString()) ? WEB_DIVISOR : 1);
-        return bundle.contents().rawBytes() >= leastBytes
-                && (trusted || bundle.picture().all(Kind.HOSTS).size() == 1);
+        return bundle.contents().rawBytes() >= leastBytes && bundle.file().signerOf(signers()) != null;
     }
 
     private CompletionStage<Named> importSnapshot(Bundles.Import request, Job job) {

@@ -12,22 +12,27 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** A VM that starts while its bundle is read. Its job ends when both are done; if the file turns out bad, the VM is taken back. */
 record EarlyRun(Member member, Picture before, String vm, ResolvedSpec packed, Job job) {
-    /** Blocks until the file is read; gives what becomes of the start. */
-    CompletionStage<Plan> beside(BundleSupply supply, CompletionStage<Plan> start) throws IOException {
-        start.thenAccept(job::partial);
+    /** Blocks until the file is read; fails if the start has failed by then. */
+    void beside(BundleSupply supply, CompletableFuture<Plan> start) throws IOException {
+        var unused = start.thenAccept(job::partial);
         try {
-            supply.finish(job::progress);
-            return start;
+            supply.finish(
+                    job::progress,
+                    () -> start.isCompletedExceptionally()
+                            && !member.catalog().now().vms().containsKey(vm));
+        } catch (CancellationException e) {
+            start.join();
         } catch (IOException | RuntimeException e) {
-            String fate = start.exceptionally(failure -> null)
-                    .thenCompose(over -> takeBack())
+            // A start that fails leaves no VM; one of that name is another's.
+            String fate = start.handle((plan, failure) -> failure == null)
+                    .thenCompose(runs -> runs ? takeBack() : CompletableFuture.completedStage(""))
                     .exceptionally(failure -> "; VM " + vm + " lacks parts: 'stardust rm --force " + vm + "'")
-                    .toCompletableFuture()
                     .join();
             throw new IOException(e.getMessage() + fate, e);
         }

@@ -59,25 +59,37 @@ public final class LazyMemories implements AutoCloseable {
      * Has the VM with that folder run on {@link #arriving}, if that is worth it.
      *
      * @param alone whether it has a worker of its own anyway
+     * @throws CrowdedException if enough others do
      */
-    synchronized boolean begin(ChunkId root, Path whole, Path vm, boolean alone) throws IOException {
-        MemoryArrival arrival = underWay(whole);
-        if (arrival == null) {
-            Manifest manifest = ManifestStore.read(root, chunks);
-            if (manifest.dataBytes() < leastBytes / (alone ? ALONE_DIVISOR : 1)
-                    || !ArrivingRam.isPossible()
-                    || Files.exists(whole)) {
-                return false;
-            }
-            ArrivingFile.create(arriving(whole), manifest, chunks);
-            arrival = start(root, whole, manifest);
-        }
-        if (arrival.readers().size() >= MOST_READERS) {
+    boolean begin(ChunkId root, Path whole, Path vm, boolean alone) throws IOException {
+        Manifest manifest = ManifestStore.read(root, chunks);
+        if (manifest.dataBytes() < leastBytes / (alone ? ALONE_DIVISOR : 1) || !ArrivingRam.isPossible()) {
             return false;
         }
-        Files.createFile(ArrivingFile.wanted(vm));
-        arrival.add(vm);
-        return true;
+        for (ChunkId id : ArrivingFile.firstChunks(manifest)) {
+            chunks.fetch(id); // Not under the lock.
+        }
+        synchronized (this) {
+            MemoryArrival arrival = underWay(whole);
+            if (Files.exists(whole)) {
+                return false;
+            }
+            if (arrival == null) {
+                ArrivingFile.create(arriving(whole), manifest, chunks);
+                arrival = start(root, whole, manifest);
+            }
+            if (arrival.readers().size() >= MOST_READERS) {
+                throw new CrowdedException();
+            }
+            Files.createFile(ArrivingFile.wanted(vm));
+            arrival.add(vm);
+            return true;
+        }
+    }
+
+    /** The VM is to start once all of its memory has {@link #arrived}. */
+    static final class CrowdedException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
     }
 
     /** Goes on for a VM that has run on without its node. */

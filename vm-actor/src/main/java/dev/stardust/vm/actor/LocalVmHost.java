@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
@@ -120,6 +121,11 @@ public final class LocalVmHost implements VmHost {
         return run(() -> {
             Files.createDirectories(folder(record.name()));
             records.save(record);
+            if (Files.exists(ArrivingFile.wanted(folder(record.name())))
+                    && record.state() != VmState.STARTING
+                    && workers.machine(record.name()).isEmpty()) {
+                lazy.release(folder(record.name()));
+            }
         });
     }
 
@@ -155,12 +161,12 @@ public final class LocalVmHost implements VmHost {
 
     private CompletionStage<RemoteMachine> start(VmRecord record) {
         ResolvedSpec spec = record.spec();
-        return starts.run(() -> spec.base() == null
-                ? get(() -> create(record, "", Beginning.BOOT))
+        return spec.base() != null
+                ? goingOn(record)
+                : starts.run(() -> get(() -> create(record, "", Beginning.BOOT))
                         .thenCompose(create -> workers.start(create, strict(create, spec)))
                         .exceptionallyCompose(failure -> run(() -> folders.stop(folder(record.name())))
-                                .thenCompose(done -> CompletableFuture.failedFuture(failure)))
-                : goingOn(record));
+                                .thenCompose(done -> CompletableFuture.failedFuture(failure))));
     }
 
     private CompletionStage<RemoteMachine> goingOn(VmRecord record) {
@@ -169,8 +175,13 @@ public final class LocalVmHost implements VmHost {
                     new StateRefusedException(new IOException(HostSystem.needsLinux("saved memory"))));
         }
         ResolvedSpec spec = record.spec();
-        return waiting(record, "", Beginning.SAVED_STATE)
-                .thenCompose(machine -> restored(machine, spec))
+        return restored(record, Beginning.ANY_MEMORY)
+                .exceptionallyCompose(failure -> mayDoWithAllMemory(record.name(), failure)
+                        // What keeps it from arriving is met again, and told.
+                        ? bases.arrived(spec)
+                                .exceptionally(late -> null)
+                                .thenCompose(over -> restored(record, Beginning.WHOLE_MEMORY))
+                        : CompletableFuture.failedStage(failure))
                 .exceptionallyCompose(failure -> {
                     boolean refused = Causes.of(failure) instanceof StateRefusedException;
                     if (spec.isBooted() && refused) {
@@ -180,6 +191,17 @@ public final class LocalVmHost implements VmHost {
                     return CompletableFuture.failedFuture(
                             spec.isBooted() && !refused ? new StateRefusedException(failure) : failure);
                 });
+    }
+
+    /** A state is not given up for a page that was late. */
+    private boolean mayDoWithAllMemory(String vm, Throwable failure) {
+        Throwable cause = Causes.of(failure);
+        return cause instanceof LazyMemories.CrowdedException
+                || (cause instanceof StateRefusedException && Files.exists(ArrivingFile.wanted(folder(vm))));
+    }
+
+    private CompletionStage<RemoteMachine> restored(VmRecord record, Beginning from) {
+        return starts.run(() -> waiting(record, "", from).thenCompose(machine -> restored(machine, record.spec())));
     }
 
     /** Runs from its base's state on; a machine that does not is not kept. */
@@ -196,14 +218,14 @@ public final class LocalVmHost implements VmHost {
 
     @Override
     public CompletionStage<RemoteMachine> incoming(VmRecord record, String tag) {
-        return waiting(record, tag, Beginning.MIGRATION);
+        return waiting(record, tag, Beginning.WHOLE_MEMORY);
     }
 
-    /** What a machine goes on from. */
+    /** Whether a machine boots, or takes a state: over memory that may still be arriving, or is all here. */
     private enum Beginning {
         BOOT,
-        SAVED_STATE,
-        MIGRATION
+        ANY_MEMORY,
+        WHOLE_MEMORY
     }
 
     private CompletionStage<RemoteMachine> waiting(VmRecord record, String tag, Beginning from) {
@@ -260,7 +282,7 @@ public final class LocalVmHost implements VmHost {
                 spec.memoryMib(),
                 spec.cpus(),
                 from == Beginning.BOOT ? bootFiles.of(spec, folder, networks.address(vm, devices.nics())) : null,
-                from == Beginning.SAVED_STATE
+                from == Beginning.ANY_MEMORY
                         ? bases.memoryAtOnce(spec, folder, isAlone(devices, spec))
                         : bases.memory(spec),
                 log(vm).toString(),
@@ -415,20 +437,24 @@ public final class LocalVmHost implements VmHost {
                 memories.add(record.spec().memory());
                 // The node may have died amid a snapshot.
                 workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
-                try {
-                    disks.resume(record.spec(), folder(record.name()));
-                    bases.resume(record.spec(), folder(record.name()));
-                } catch (IOException | RuntimeException e) {
-                    LOG.error("VM {} gets no more of what is on other hosts: {}", record.name(), e.getMessage());
-                }
+                goOn(record.name(), () -> bases.resume(record.spec(), folder(record.name())));
+                goOn(record.name(), () -> disks.resume(record.spec(), folder(record.name())));
             }
         }
         bases.removeLeftovers(memories);
     }
 
+    private static void goOn(String vm, Step bringing) {
+        try {
+            bringing.run();
+        } catch (IOException | RuntimeException e) {
+            LOG.error("VM {} gets no more of what is on other hosts: {}", vm, e.getMessage());
+        }
+    }
+
     /** Completes when all of a VM's memory can be read. */
     CompletionStage<Void> memoryArrived(ResolvedSpec vm) {
-        return bases.arrived(vm);
+        return bases.arrived(vm).thenRun(() -> bases.requireWhole(vm, folder(vm.name())));
     }
 
     /** Makes the map for a layer of a VM's disk whose content below it is that of a manifest; its worker is to be told then. */

@@ -4,6 +4,8 @@ import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -50,8 +52,7 @@ final class VmBases {
         if (spec.memory() == null) {
             return null;
         }
-        // Whatever keeps it from arriving is met again, and told.
-        arrived(spec).exceptionally(failure -> null).join();
+
         return whole(spec);
     }
 
@@ -81,6 +82,16 @@ final class VmBases {
     /** Completes when all the memory is here that a VM went on from. */
     CompletableFuture<Void> arrived(ResolvedSpec spec) {
         return lazy.arrived(file(spec));
+    }
+
+    /** Refuses to take the holes of a file that nobody fills for the memory of the VM with that folder. */
+    void requireWhole(ResolvedSpec spec, Path vm) {
+        if (Files.exists(ArrivingFile.wanted(vm)) && !Files.exists(file(spec))) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "a part of the memory of VM " + spec.name()
+                            + " has not come: see its node's log, and restart that node");
+        }
     }
 
     /** Goes on to bring the memory of a VM that has run on without its node. */

@@ -4,19 +4,22 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.Supply;
+import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.BooleanSupplier;
 
-/** The chunks of a bundle whose VM runs while it is read: what is asked for is read out of turn. */
+/** The chunks of a bundle whose VM runs while it is read: what is asked for is read out of turn. Only for one whose signer is trusted: until
+ * its end is read, its VM has any chunk of the cluster by naming it. */
 public final class BundleSupply implements Supply, AutoCloseable {
     /** For memory and disks, each with what is awaited and what is read ahead. */
     private static final int THREADS = 6;
@@ -25,6 +28,7 @@ public final class BundleSupply implements Supply, AutoCloseable {
     private final ChunkNode node;
     private final Set<ChunkId> needed;
     private final Set<ChunkId> unread = ConcurrentHashMap.newKeySet();
+    private volatile IOException failure;
     private final ExecutorService readers = Executors.newFixedThreadPool(THREADS, task -> {
         Thread thread = new Thread(task, "bundle-supply");
         thread.setDaemon(true);
@@ -39,18 +43,8 @@ public final class BundleSupply implements Supply, AutoCloseable {
         unread.addAll(needed);
     }
 
-    /**
-     * Lets the cluster have them.
-     *
-     * @param trusted whether the bundle is believed to hold what it names. Else what this host has already is read first: its maker would
-     *     have any chunk by naming it
-     */
-    public void offer(boolean trusted) throws IOException {
-        for (ChunkId id : trusted ? Set.<ChunkId>of() : needed) {
-            if (node.store().has(id)) {
-                read(id);
-            }
-        }
+    /** Lets the cluster have them. */
+    public void offer() {
         node.add(this);
     }
 
@@ -69,7 +63,7 @@ public final class BundleSupply implements Supply, AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // It is met again in its turn, and told then.
+            failure = e;
         }
     }
 
@@ -80,10 +74,21 @@ public final class BundleSupply implements Supply, AutoCloseable {
         return raw;
     }
 
-    /** Reads and checks the rest, and returns when the ring has all for good. */
-    public void finish(Progress progress) throws IOException {
+    /** Reads and checks the rest, and returns when the ring has all for good.
+     * @param vain whether nobody wants it any more: it ends by a {@link CancellationException} then
+     */
+    public void finish(Progress progress, BooleanSupplier vain) throws IOException {
         ChunkTier ring = node.tier();
-        contents.copy(needed, id -> unread.contains(id) ? read(id) : ring.fetch(id), ring, progress);
+        ChunkSource next = id -> {
+            if (failure != null) {
+                throw failure;
+            }
+            if (vain.getAsBoolean()) {
+                throw new CancellationException();
+            }
+            return unread.contains(id) ? read(id) : ring.fetch(id);
+        };
+        contents.copy(needed, next, ring, progress);
     }
 
     @Override

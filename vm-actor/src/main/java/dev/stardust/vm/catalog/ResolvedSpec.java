@@ -423,7 +423,10 @@ public record ResolvedSpec(
 
     /** What it takes of a host's memory on that hypervisor: its guest's RAM and what runs it. */
     public int costMib(Hypervisor on) {
-        boolean ownWorker = strict || extras.mounts();
+        // Whether its host has NAT by passt, which takes one, is not known here.
+        boolean passt =
+                on == Hypervisor.KVM && linux != null && networks.stream().anyMatch(nic -> nic.bridge() == null);
+        boolean ownWorker = strict || passt || extras.mounts();
         return memoryMib + Overhead.mib(on, memoryMib, ownWorker);
     }
 

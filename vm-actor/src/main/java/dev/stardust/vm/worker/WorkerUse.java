@@ -28,7 +28,7 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
                         .allMatch(disk -> Path.of(disk.extents()).startsWith(only.folder()));
     }
 
-    /** Whether a spare one for this has the rights that the other needs, and no more. */
+    /** Whether a spare one for this has the rights that the other needs. */
     boolean isLike(WorkerUse other) {
         return only.qemu() == other.only.qemu()
                 && only.devices().connects() == other.only.devices().connects()
