@@ -65,7 +65,9 @@ class DistantImageTest {
     static void importBeforeTheOthersJoin() throws Exception {
         nodes = new LocalCluster(folder);
         int ports = LocalCluster.freePortBase(3);
-        source = nodes.add(1, ports);
+        source = nodes.add("node-1", "127.0.0.1", ports, command -> Stream.concat(
+                        Stream.of("env", "STARDUST_COPY_MIBS=0"), command.stream())
+                .toList());
         here = nodes.add(2, ports);
         nodes.add(3, ports);
         nodes.start(source);

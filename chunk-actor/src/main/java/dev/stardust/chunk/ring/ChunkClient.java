@@ -106,15 +106,29 @@ final class ChunkClient {
 
     /** Offers up to {@link ChunkMessages#BATCH_CHUNKS} chunks and sends those wanted; completes when all are on disk. */
     CompletableFuture<Void> put(String host, long epoch, List<StoredChunk> chunks, boolean anywhere) {
+        return offer(
+                host,
+                epoch,
+                chunks.stream().map(StoredChunk::id).toList(),
+                anywhere,
+                lacking -> CompletableFuture.completedFuture(chunks.stream()
+                        .filter(chunk -> lacking.contains(chunk.id()))
+                        .toList()));
+    }
+
+    /** The same, with only those read that are wanted. */
+    CompletableFuture<Void> offer(
+            String host,
+            long epoch,
+            List<ChunkId> offered,
+            boolean anywhere,
+            Function<Set<ChunkId>, CompletableFuture<List<StoredChunk>>> read) {
         long id = nextRequest.getAndIncrement();
-        byte[] ids = ChunkMessages.pack(chunks.stream().map(StoredChunk::id).toList());
+        byte[] ids = ChunkMessages.pack(offered);
         Conversation talk = ask(host, epoch, new PutChunks(self, id, epoch, ids, anywhere));
         return talk.first(ChunksWanted.class)
-                .thenCompose(wanted -> {
-                    Set<ChunkId> lacking = new HashSet<>(ChunkMessages.unpack(wanted.ids()));
-                    List<StoredChunk> toSend = chunks.stream()
-                            .filter(chunk -> lacking.contains(chunk.id()))
-                            .toList();
+                .thenCompose(wanted -> read.apply(new HashSet<>(ChunkMessages.unpack(wanted.ids()))))
+                .thenCompose(toSend -> {
                     if (!toSend.isEmpty()) {
                         outbox.send(host, id, toSend).exceptionally(failure -> {
                             talk.fail(Causes.of(failure));

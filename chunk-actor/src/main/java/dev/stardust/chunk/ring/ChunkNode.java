@@ -138,7 +138,7 @@ public final class ChunkNode implements AutoCloseable {
     }
 
     /** The present ring, or a clear error when none is known yet. */
-    HashRing currentRing() {
+    public HashRing currentRing() {
         return ring.current()
                 .orElseThrow(() -> new ChunkTransferException("host " + host
                         + " knows no ring yet: has it joined the cluster, and is there a registry leader?"));

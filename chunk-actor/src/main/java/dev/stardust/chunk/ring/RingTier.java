@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The ring of all hosts, as one of them has it. What is read comes to this host's store: from its owners, else from whoever has
- * it, since changes of the ring do not move chunks yet. What is put goes to its owners, see {@link RingSink}.
+ * it, since chunks follow a change of the ring only later ({@link CopyPass}). What is put goes to its owners, see {@link RingSink}.
  *
  * <p>An owner that lacked a chunk, or sent a damaged one, is offered the good one afterwards.
  */

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -438,6 +439,30 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** The records of a segment, as of now. */
     SegmentIndex records(int number) throws IOException {
         return ledger.records(number);
+    }
+
+    /** The numbers of its segments. */
+    public List<Integer> segmentNumbers() {
+        return segments.numbers();
+    }
+
+    /** The chunks in a segment, but for those whose head is damaged. */
+    public List<ChunkId> chunksIn(int segment) throws IOException {
+        enter();
+        try {
+            SegmentIndex records = has(segment) ? records(segment) : new SegmentIndex();
+            List<ChunkId> ids = new ArrayList<>();
+            for (int i = 0; i < records.count(); i++) {
+                SegmentFormat.Header head =
+                        RecordReader.local().header(segments.file(segment).file(), records.offset(i));
+                if (head != null) {
+                    ids.add(head.id());
+                }
+            }
+            return ids;
+        } finally {
+            leave();
+        }
     }
 
     /** For a {@link Sweeper}: begins a new segment, so that the last one is full. */

@@ -4,18 +4,18 @@ import java.io.InterruptedIOException;
 import java.util.concurrent.TimeUnit;
 
 /** Keeps work below a rate, by pauses. */
-final class Pace {
+public final class Pace {
     private final double bytesPerNs;
     private final long beganNs = System.nanoTime();
     private long bytes;
 
     /** @param bytesPerSecond 0 for no limit */
-    Pace(long bytesPerSecond) {
+    public Pace(long bytesPerSecond) {
         bytesPerNs = bytesPerSecond / (double) TimeUnit.SECONDS.toNanos(1);
     }
 
     /** So much was done since the last call. */
-    void took(long more) throws InterruptedIOException {
+    public void took(long more) throws InterruptedIOException {
         bytes += more;
         if (bytesPerNs > 0) {
             long aheadNs = (long) (bytes / bytesPerNs) - (System.nanoTime() - beganNs);

@@ -120,10 +120,24 @@ final class RaftHost {
                 restartNotBefore = nowNs + restNs;
                 restNs = Math.min(2 * restNs, LONGEST_REST_NS);
                 restart();
+            } else if (!closed && nowNs - restartNotBefore >= 0 && wasPromoted()) {
+                LOG.info("{} votes from now on", settings.peerId());
+                restartNotBefore = nowNs + restNs;
+                restart();
             }
         } catch (IOException | RuntimeException e) {
             LOG.error("the registry server of {} does not start; trying again", settings.peerId(), e);
         }
+    }
+
+    /** A server of Ratis 3.2 that started as a listener gives no vote until it starts again. */
+    private boolean wasPromoted() {
+        return division()
+                .filter(d -> d.getInfo().isListener()
+                        && d.getRaftConf().getPreviousPeers().isEmpty()
+                        && d.getRaftConf().getLogEntryIndex() <= d.getRaftLog().getFlushIndex()
+                        && RaftMembers.Membership.of(d.getRaftConf()).votes(settings.peerId()))
+                .isPresent();
     }
 
     private void restart() throws IOException {

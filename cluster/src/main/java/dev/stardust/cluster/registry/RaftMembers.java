@@ -42,6 +42,16 @@ final class RaftMembers {
             return new Membership(minus(voters, peerId), minus(listeners, peerId));
         }
 
+        /** The same with the first of those listeners as a voter, if one is wanted. */
+        Membership promoting(Collection<String> fit, int maxVoters) {
+            return listeners.stream()
+                    .filter(peer -> voters.size() < maxVoters
+                            && fit.contains(peer.getId().toString()))
+                    .findFirst()
+                    .map(peer -> without(peer.getId().toString()).with(peer, maxVoters))
+                    .orElse(this);
+        }
+
         boolean votes(String peerId) {
             return named(voters, peerId);
         }
@@ -110,6 +120,9 @@ final class RaftMembers {
                         .build());
                 if (!reply.isSuccess()) {
                     throw reply.getException();
+                }
+                if (!next.has(host.selfId().toString())) {
+                    return next; // It hears no more of the others.
                 }
             } catch (IOException e) {
                 last = e;

@@ -2,9 +2,11 @@ package dev.stardust.cluster.registry;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -178,7 +180,15 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     /** Removes a peer for good: a lost voter before its replacement joins under a new id. */
     public CompletionStage<Void> removePeer(String peerId) {
-        return members.change(now -> now.without(peerId), MEMBERS_DEADLINE_MS, "removing peer " + peerId)
+        return removePeer(peerId, Set.of());
+    }
+
+    /** The same; one of these listeners votes in its place. */
+    public CompletionStage<Void> removePeer(String peerId, Collection<String> heirs) {
+        return members.change(
+                        now -> now.without(peerId).promoting(heirs, settings.maxVoters()),
+                        MEMBERS_DEADLINE_MS,
+                        "removing peer " + peerId)
                 .thenApply(now -> null);
     }
 

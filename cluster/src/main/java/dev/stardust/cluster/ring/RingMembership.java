@@ -10,7 +10,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * Changes of the ring in the registry, each a compare-and-set with epoch + 1.
  *
- * <p>A change moves the ownership of shards, not yet their chunks: until those are moved, readers who miss a chunk at
+ * <p>A change moves the ownership of shards, and their chunks follow later: until then, readers who miss a chunk at
  * its new owners ask every other member ({@link HashRing#readOrder}).
  */
 public final class RingMembership {
@@ -35,6 +35,19 @@ public final class RingMembership {
                     ? List.of()
                     : List.of(new Op.Put(RingSnapshot.KEY, next.toJson()));
             return new Change<>(List.of(state.unchanged(RingSnapshot.KEY)), ops, next);
+        });
+    }
+
+    /** Takes a host out, which is not the last; gives the ring without it. */
+    public CompletionStage<RingSnapshot> leave(String host) {
+        return registry.change("taking host " + host + " out of the ring", state -> {
+            RingSnapshot next = RingSnapshot.fromJson(
+                            state.get(RingSnapshot.KEY).orElseThrow().value())
+                    .without(host);
+            return new Change<>(
+                    List.of(state.unchanged(RingSnapshot.KEY)),
+                    List.of(new Op.Put(RingSnapshot.KEY, next.toJson())),
+                    next);
         });
     }
 }

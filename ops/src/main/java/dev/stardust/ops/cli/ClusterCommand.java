@@ -59,6 +59,13 @@ final class ClusterCommand {
             out.println("VMs       " + s.vms());
             out.println("images    " + s.images());
             out.println("chunks    " + s.chunks() + " on this node, " + Units.bytes(s.storedBytes()));
+            if (s.copying() != null && s.copying().isEmpty()) {
+                out.println("copies    in place");
+            } else if (s.copying() != null) {
+                s.copying()
+                        .forEach(host -> out.println("copies    " + host.host() + " has given out " + host.percent()
+                                + " %" + (host.problem().isEmpty() ? "" : ": " + host.problem())));
+            }
         }
     }
 }

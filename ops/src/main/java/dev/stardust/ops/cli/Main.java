@@ -167,6 +167,7 @@ public final class Main {
         all.put("wait", WaitCommand.class);
         all.put("rm", LifecycleCommands.Remove.class);
         all.put("migrate", MigrateCommand.class);
+        all.put("drain", DrainCommand.class);
         all.put("generate-completion", AutoComplete.GenerateCompletion.class);
         return all;
     }

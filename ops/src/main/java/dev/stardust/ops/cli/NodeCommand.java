@@ -18,8 +18,15 @@ import picocli.CommandLine.Option;
 @Command(
         name = "node",
         mixinStandardHelpOptions = true,
-        description = "Starts a node, lists the hosts.",
-        subcommands = {NodeCommand.Start.class, NodeCommand.Ls.class, NodeCommand.Inspect.class})
+        description = "Starts a node; lists hosts and takes them out.",
+        subcommands = {
+            NodeCommand.Start.class,
+            NodeCommand.Ls.class,
+            NodeCommand.Inspect.class,
+            HostCommands.Ready.class,
+            HostCommands.Leave.class,
+            HostCommands.Remove.class
+        })
 final class NodeCommand {
     @Command(
             name = "start",
@@ -67,6 +74,12 @@ final class NodeCommand {
                 paramLabel = "N|off",
                 description = "from what size on VMs start before their saved memory or file is all here (default 256)")
         private String lazyFromMib;
+
+        @Option(
+                names = "--copy-mibs",
+                paramLabel = "N",
+                description = "MiB a second of chunks for hosts that lack their copies (default 64; 0 for none)")
+        private Integer copyMibs;
 
         @Option(
                 names = "--trusted-only",
@@ -159,6 +172,7 @@ final class NodeCommand {
             add(args, "--mtu", mtu);
             add(args, "--fast-boot", fastBoot);
             add(args, "--lazy-from-mib", lazyFromMib);
+            add(args, "--copy-mibs", copyMibs);
             add(args, "--trusted-only", trustedOnly);
             if (insecure) {
                 args.add("--insecure");

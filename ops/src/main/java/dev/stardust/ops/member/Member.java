@@ -121,6 +121,8 @@ public final class Member implements AutoCloseable {
     private final Catalog catalog;
     private final Hosts hosts;
     private final Map<String, String> lostLeases = new ConcurrentHashMap<>();
+    private final CompletableFuture<Void> left = new CompletableFuture<>();
+    private LeaseKeeper lease;
     private ChunkStore store;
     private ChunkNode chunks;
     private MachineEvents machineEvents;
@@ -218,6 +220,7 @@ public final class Member implements AutoCloseable {
                 directory,
                 () -> NodeGuardian.create(this)));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
+        opened.push(new CopyKeeper(identity.hostId(), catalog, chunks, (long) settings.copyMibs() << 20));
     }
 
     /** Takes a second where there is a KVM, during which the other parts start. */
@@ -302,12 +305,15 @@ public final class Member implements AutoCloseable {
         List<Op> enter = List.of(
                 Kind.HOSTS.put(identity.hostId(), entry),
                 Kind.STOPPED.delete(identity.hostId()),
+                Kind.COPIES.put(
+                        identity.hostId(),
+                        catalog.now().find(Kind.COPIES, identity.hostId()).orElse(CopyKeeper.NONE)),
                 new Op.LeaseRenew(LeaseKeeper.leaseOf(identity.hostId()), LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(identity.hostId()), bootId, LeaseKeeper.leaseOf(identity.hostId())));
         await(
                 "entering the host into the registry",
                 new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
-        LeaseKeeper lease = LeaseKeeper.start(
+        lease = LeaseKeeper.start(
                 registry, identity.hostId(), bootId, LEASE_TTL_MS, System::nanoTime, new LeaseListener() {
                     @Override
                     public void confirmedUntil(long untilNs) {
@@ -320,12 +326,28 @@ public final class Member implements AutoCloseable {
                         LOG.warn("this host was taken for dead; its VMs run on");
                     }
                 });
-        opened.push(() -> leave(lease));
-        await("joining the ring", new RingMembership(registry).join(identity.hostId(), RING_WEIGHT, REPLICATION));
+        opened.push(this::tellStopped);
+        await("joining the ring", joinRing());
+    }
+
+    CompletionStage<?> joinRing() {
+        return new RingMembership(registry).join(identity.hostId(), RING_WEIGHT, REPLICATION);
+    }
+
+    LeaseKeeper lease() {
+        return lease;
+    }
+
+    /** Completes when this host has left its cluster for good. */
+    public CompletableFuture<Void> left() {
+        return left;
     }
 
     /** So that the others see a node that was stopped, and not one that was lost. */
-    private void leave(LeaseKeeper lease) throws InterruptedException {
+    private void tellStopped() throws InterruptedException {
+        if (left.isDone()) {
+            return;
+        }
         Op stopped = Kind.STOPPED.put(identity.hostId(), Long.toString(System.currentTimeMillis()));
         try {
             lease.release("given back", stopped).toCompletableFuture().get(LEAVE_LIMIT_MS, TimeUnit.MILLISECONDS);

@@ -41,6 +41,7 @@ import java.util.stream.Collectors;
  * @param fastBoot whether VMs go on from where others like them booted to
  * @param trustedOnly whether VMs start only from files that somebody signed whom this node trusts
  * @param lazyFromBytes from what size on VMs start before their saved memory or their file is all here
+ * @param copyMibs how fast it gives copies of chunks to hosts that lack them, 0 for not at all
  */
 public record Settings(
         Path data,
@@ -60,7 +61,8 @@ public record Settings(
         int mtu,
         boolean fastBoot,
         boolean trustedOnly,
-        long lazyFromBytes) {
+        long lazyFromBytes,
+        int copyMibs) {
     private static final Set<String> FLAGS = Set.of(
             "--data",
             "--name",
@@ -81,6 +83,7 @@ public record Settings(
             "--mtu",
             "--fast-boot",
             "--lazy-from-mib",
+            "--copy-mibs",
             "--trusted-only");
     static final int DEFAULT_PORT_BASE = 7700;
     private static final int MAX_PORT_BASE = 65_535 - 3;
@@ -167,7 +170,8 @@ public record Settings(
                 number("--mtu", value(flags, environment, file, "--mtu", Integer.toString(DatagramSize.USUAL_MTU))),
                 onOrOff("--fast-boot", value(flags, environment, file, "--fast-boot", "on")),
                 onOrOff("--trusted-only", value(flags, environment, file, "--trusted-only", "off")),
-                lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")));
+                lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")),
+                number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")));
     }
 
     /** What {@code node.yaml} may set: all but where it lies. */

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StartSpace;
@@ -18,6 +19,9 @@ import org.slf4j.LoggerFactory;
 /** A node process: runs until it is told to end. Its workers, and so its VMs, live on without it. */
 public final class NodeMain {
     private static final Logger LOG = LoggerFactory.getLogger(NodeMain.class);
+
+    /** For who asked it to leave to hear that it has. */
+    private static final long LAST_ANSWER_MS = 3_000;
 
     /** Told to end: what fails from then on fails for that. */
     private static volatile boolean ending;
@@ -47,6 +51,7 @@ public final class NodeMain {
     private static void run(Settings settings) throws IOException, InterruptedException {
         SelfTest.run();
         DataLock lock = DataLock.take(settings.data());
+        Departures.requireNotLeft(settings.data());
         StartSpace.require(settings.data());
         Identity identity = Identity.loadOrCreate(settings.data(), settings.name());
         Files.createDirectories(settings.data().resolve("run"));
@@ -70,6 +75,9 @@ public final class NodeMain {
         Runtime.getRuntime().addShutdownHook(end);
         LOG.info("node {} listens on {}:{}", identity.hostId(), settings.bind(), settings.portBase());
         service.startIfMember();
-        Thread.currentThread().join();
+        service.awaitLeft();
+        LOG.info("node {} has left its cluster", identity.hostId());
+        Thread.sleep(LAST_ANSWER_MS);
+        System.exit(0);
     }
 }

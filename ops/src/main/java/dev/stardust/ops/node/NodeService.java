@@ -28,7 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node: standby until it makes or joins a cluster, then a member for ever.
+ * A node: standby until it makes or joins a cluster, then a member until it leaves.
  */
 final class NodeService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
@@ -81,6 +81,11 @@ final class NodeService implements AutoCloseable {
         } finally {
             starting = false;
         }
+    }
+
+    /** Returns once it has left its cluster. */
+    void awaitLeft() {
+        joined.join().left().join();
     }
 
     private HostAddress address() {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.resource;
 
+import java.util.List;
+
 /** Nodes, and the cluster that they make. */
 public final class Nodes {
     public static final Operation<Void, Self> SELF = Operation.get("/node", Self.class, "The node that is asked.");
@@ -16,7 +18,56 @@ public final class Nodes {
     public static final Operation<Void, Host[]> HOSTS =
             Operation.get("/nodes", Host[].class, "The hosts of the cluster.");
 
+    public static final Operation<Deadline, Drain> DRAIN = Operation.post(
+            "/nodes/{host}/drain",
+            Deadline.class,
+            Drain.class,
+            "Has a host get no VMs, and those that run there move away.");
+    public static final Operation<Void, Drain> DRAINING =
+            Operation.get("/nodes/{host}/drain", Drain.class, "What is still on a host that is drained.");
+    public static final Operation<Void, Named> READY =
+            Operation.delete("/nodes/{host}/drain", Named.class, "Lets a host get VMs again.");
+    public static final Operation<Void, Removed> REMOVE = Operation.delete(
+            "/nodes/{host}",
+            Removed.class,
+            "Removes a host that is gone for good; with ?force=true its VMs and volumes too.");
+    public static final Operation<Void, Named> LEAVE = Operation.post(
+                    "/cluster/leave",
+                    Void.class,
+                    Named.class,
+                    "Has the node hand over its chunks and its vote, and end.")
+            .asJob();
+
     private Nodes() {}
+
+    /** In how many seconds VMs that are still on the host are shut down; missing for never. */
+    public record Deadline(Integer seconds) {}
+
+    /**
+     * A host that is drained.
+     *
+     * @param deadline as of ISO 8601; missing if there is none
+     */
+    public record Drain(String host, String deadline, List<Leaving> vms) {}
+
+    /**
+     * A VM that is still there.
+     *
+     * @param state {@code moving}, {@code moves}, {@code stops}, {@code busy}, {@code stays} or {@code rests}
+     * @param to the host that it goes to, or empty
+     * @param reason why it has not moved, or empty
+     */
+    public record Leaving(String name, String state, String to, String reason) {}
+
+    /** A host that was removed, and what was lost with it. */
+    public record Removed(String name, List<String> vms, List<String> volumes) {}
+
+    /**
+     * A host that has still to give copies of its chunks to others.
+     *
+     * @param problem why it does not get on, or empty
+     */
+    public record Copying(String host, int percent, String problem) {}
 
     /**
      * A node.
@@ -85,6 +136,7 @@ public final class Nodes {
      *
      * @param chunks on the node that is asked
      * @param storedBytes likewise
+     * @param copying empty when all living hosts have given out their copies
      */
     public record Cluster(
             String uuid,
@@ -97,14 +149,31 @@ public final class Nodes {
             long chunks,
             long storedBytes,
             Long ringEpoch,
-            Integer replication) {}
+            Integer replication,
+            List<Copying> copying) {
+        /** As an older version tells it. */
+        public Cluster(
+                String uuid,
+                String leader,
+                long term,
+                int hosts,
+                int alive,
+                int vms,
+                int images,
+                long chunks,
+                long storedBytes,
+                Long ringEpoch,
+                Integer replication) {
+            this(uuid, leader, term, hosts, alive, vms, images, chunks, storedBytes, ringEpoch, replication, null);
+        }
+    }
 
     /**
      * A host.
      *
      * @param state {@code alive}, {@code stopped} or {@code dead}
      * @param role {@code leader}, {@code voter} or {@code listener} of the registry
-     * @param reason why it is not alive, or empty
+     * @param reason why it is not alive or takes no VMs, or empty
      */
     public record Host(
             String id,

@@ -14,6 +14,7 @@ import dev.stardust.ops.resource.Nodes.Host;
 import dev.stardust.ops.resource.Nodes.Memory;
 import dev.stardust.ops.resource.Nodes.Newcomer;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
@@ -73,8 +74,21 @@ final class ClusterRoutes {
                     stats.chunks(),
                     stats.storedBytes(),
                     ring.map(RingSnapshot::epoch).orElse(null),
-                    ring.map(RingSnapshot::replication).orElse(null));
+                    ring.map(RingSnapshot::replication).orElse(null),
+                    ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
+                            .orElse(null));
         });
+    }
+
+    private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
+        return picture.living().stream()
+                .map(host -> {
+                    CopyEntry told =
+                            picture.find(Kind.COPIES, host).orElse(due.at(0, "its version gives none: upgrade it"));
+                    return new Nodes.Copying(picture.hostName(host), told.percentOf(due), told.problem());
+                })
+                .filter(host -> host.percent() < 100)
+                .toList();
     }
 
     private CompletionStage<Host[]> hosts() {
@@ -106,7 +120,7 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE -> "";
+                    case ALIVE -> view.drained() ? "drained" : "";
                     case STOPPED -> "its node was stopped; its VMs run on";
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
                 });

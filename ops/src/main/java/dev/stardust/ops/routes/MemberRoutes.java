@@ -12,6 +12,7 @@ public final class MemberRoutes {
     /** Adds them; {@code node} refuses in words while the node is in no cluster. */
     public static void addTo(Routes routes, Settings settings, Supplier<Member> node) {
         new ClusterRoutes(node).addTo(routes);
+        new HostRoutes(settings, node).addTo(routes);
         UploadFolder uploads = new UploadFolder(settings.data().resolve("uploads"));
         new UploadRoutes(uploads, node).addTo(routes);
         ImageRoutes images = new ImageRoutes(settings, uploads, node);

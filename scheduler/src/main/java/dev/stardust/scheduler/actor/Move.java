@@ -10,7 +10,6 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -54,10 +53,10 @@ public record Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) impleme
             throw new ClusterException(
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
-        if (target.state() != HostState.ALIVE) {
+        if (target.closed().isPresent()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + target.name() + " " + target.state().words() + ": choose another");
+                    "host " + target.name() + " " + target.closed().orElseThrow() + ": choose another");
         }
         int needMib = picture.costMib(vm, target.id());
         if (target.freeMib() < needMib) {

@@ -41,6 +41,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     public static final String NAME = "scheduler";
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
+    private static final Duration DRAIN_EVERY = Duration.ofSeconds(1);
     private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
     /** Wishes of which it is known what became of them. */
@@ -106,11 +107,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Over(Planned planned, Throwable failure) implements Command {}
 
+    private record Drain() implements Command {}
+
     private record Due(Follow follow) implements Command {}
 
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
+    private final Drains drains;
     private final Queue<Wish> queue = new ArrayDeque<>();
     private final Map<String, Progress> known = new LinkedHashMap<>();
 
@@ -130,12 +134,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
+        ActorRef<Command> self = context.getSelf();
+        ActorRef<Decided> nobody = context.getSystem().ignoreRef();
+        drains = new Drains(catalog, this.hosts, attempt -> self.tell(new Move(attempt, nobody)));
     }
 
     /** A scheduler. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(new Tidy(), TIDY_EVERY);
+            timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
             return new Scheduler(context, catalog, hosts);
         }));
     }
@@ -150,6 +158,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Follow.class, this::onFollow)
                 .onMessage(Due.class, this::onDue)
                 .onMessage(Tidy.class, this::onTidy)
+                .onMessage(Drain.class, this::onDrain)
                 .onMessage(Ended.class, this::onEnded)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
@@ -189,6 +198,13 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             });
             return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
         });
+    }
+
+    private Behavior<Command> onDrain(Drain m) {
+        if (catalog.leaderTerm().isPresent()) {
+            drains.tick();
+        }
+        return this;
     }
 
     private Behavior<Command> onTidy(Tidy m) {

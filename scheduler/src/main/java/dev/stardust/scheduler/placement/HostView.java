@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Hypervisor;
@@ -9,6 +10,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -24,6 +26,7 @@ import java.util.Set;
  * @param hypervisors what can run guests on it
  * @param groups number of its VMs in each spread group
  * @param volumes names of the volumes that are on it
+ * @param drained whether it is to get no more VMs
  */
 public record HostView(
         String id,
@@ -34,11 +37,34 @@ public record HostView(
         int vms,
         List<String> hypervisors,
         Map<String, Integer> groups,
-        Set<String> volumes) {
+        Set<String> volumes,
+        boolean drained) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
         groups = Map.copyOf(groups);
         volumes = Set.copyOf(volumes);
+    }
+
+    /** One that takes VMs. */
+    public HostView(
+            String id,
+            String name,
+            HostState state,
+            int memoryMib,
+            int usedMib,
+            int vms,
+            List<String> hypervisors,
+            Map<String, Integer> groups,
+            Set<String> volumes) {
+        this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, false);
+    }
+
+    /** Why it takes no VM at all, in words that follow its name. */
+    public Optional<String> closed() {
+        if (state != HostState.ALIVE) {
+            return Optional.of(state.words());
+        }
+        return drained ? Optional.of("is drained until 'stardust node ready " + name + "'") : Optional.empty();
     }
 
     /** All hosts of the cluster. */
@@ -75,7 +101,8 @@ public record HostView(
                         count.getOrDefault(id, 0),
                         host.hypervisors().stream().map(Hypervisor::label).toList(),
                         groups.getOrDefault(id, Map.of()),
-                        volumes.getOrDefault(id, Set.of()))));
+                        volumes.getOrDefault(id, Set.of()),
+                        picture.all(Kind.DRAINS).containsKey(id))));
         return views;
     }
 
@@ -101,6 +128,7 @@ public record HostView(
                 vms + 1,
                 hypervisors,
                 more,
-                moreVolumes);
+                moreVolumes,
+                drained);
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.HostState;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -65,8 +64,8 @@ public final class Placer {
         if (!demand.host().isEmpty() && !demand.host().equals(host.name())) {
             return Optional.of("is not the host asked for (" + demand.host() + ")");
         }
-        if (host.state() != HostState.ALIVE) {
-            return Optional.of(host.state().words());
+        if (host.closed().isPresent()) {
+            return host.closed();
         }
         if (!demand.hypervisor().isEmpty() && !host.hypervisors().contains(demand.hypervisor())) {
             return Optional.of("has no " + demand.hypervisor() + ", only "

@@ -24,6 +24,11 @@ public final class Kind<T> {
     /** Which host has that name. */
     public static final Kind<String> HOST_NAMES = text("host-names/");
 
+    public static final Kind<DrainEntry> DRAINS = json("drains/", DrainEntry.class);
+
+    /** A host that has none runs a version from before drains. */
+    public static final Kind<CopyEntry> COPIES = json("copies/", CopyEntry.class);
+
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
     public static final Kind<Placement> PLACEMENTS = json(Placement.PREFIX, Placement.class);
 
@@ -60,6 +65,8 @@ public final class Kind<T> {
             ALIVE,
             STOPPED,
             HOST_NAMES,
+            DRAINS,
+            COPIES,
             VMS,
             PLACEMENTS,
             BOOKINGS,

@@ -1,0 +1,129 @@
+package dev.stardust.chaos;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Of four hosts one is left at the end, with the image that only the first was given, and with the VM that ran on that. */
+@Tag("alone")
+@Timeout(600)
+class HostsComeAndGoTest {
+    private static final int LIMIT_MS = 120_000;
+    private static final String GUEST = "fill_mib=4 ws_mib=2 rate_mibs=1 disk_kibs=64 disk_ws_mib=1 hb_ms=250";
+
+    private LocalCluster nodes;
+
+    @Test
+    void hostsAreDrainedLeaveAndAreRemovedAndTheOthersHaveAll(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+            throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {
+            nodes = cluster.nodes();
+            Member first = cluster.members().get(0);
+            cluster.run("web", first, 32, GUEST);
+            cluster.run("idle", first, 32, GUEST);
+            byte[] unread = new byte[8 << 20];
+            new Random(1).nextBytes(unread);
+            Cli cli = Cli.of(nodes, first);
+            cli.run(
+                            "image",
+                            "import",
+                            "--name",
+                            "unread",
+                            Files.write(folder.resolve("unread"), unread).toString())
+                    .ok();
+            drainAlone(cli);
+
+            int ports = LocalCluster.freePortBase(3);
+            Member second = join("node-2", ports);
+            Member third = join("node-3", ports + 10);
+            Member last = join("node-4", ports + 20);
+            LocalCluster.killNode(last); // From its second start on Ratis knows it for a listener.
+            nodes.start(last);
+            nodes.awaitState(last, "member", LIMIT_MS);
+            cli = Cli.of(nodes, last);
+            assertTrue(cli.run("drain", "node-1", "--watch").ok().out().contains("idle rests"));
+            cli.run("migrate", "web", "--to", "node-1").refused(6, "is drained");
+            Cli.of(nodes, first).run("node", "leave").refused(4, "VM idle");
+            cli.run("node", "rm", "node-1").refused(4, "is alive");
+            awaitCopies(last);
+
+            LocalCluster.killHost(first);
+            LocalCluster.await(
+                    "it is dead",
+                    LIMIT_MS,
+                    () -> nodes.client(last).get("/cluster").path("alive").asInt() == 3);
+            cli.run("node", "rm", "node-1").refused(4, "VM idle", "--force");
+            assertEquals(
+                    "node-1\nlost: VM idle\n",
+                    cli.run("node", "rm", "--force", "node-1").ok().out());
+            assertFalse(cli.run("node", "ls").ok().out().contains("listener"));
+
+            for (Member leaving : List.of(second, third)) {
+                cli.run("drain", leaving.name(), "--watch").ok();
+                Cli.of(nodes, leaving).run("node", "leave").ok();
+                LocalCluster.await("its node ends", LIMIT_MS, () -> LocalCluster.nodeProcesses(leaving)
+                        .isEmpty());
+            }
+            assertEquals(6, nodes.start(second).waitFor());
+            cli.run("run", "--name", "new", "--memory", "32MiB", "--image", "unread", "--args", GUEST)
+                    .ok();
+            assertEquals("node-4\n", cli.run("node", "ls", "-q").ok().out());
+            LocalCluster.await("it has read its disk", LIMIT_MS, () -> GuestLog.read(last.serialLog("new"))
+                    .diskSha256()
+                    .isPresent());
+            assertEquals(
+                    HexFormat.of()
+                            .formatHex(MessageDigest.getInstance("SHA-256").digest(unread)),
+                    GuestLog.read(last.serialLog("new")).diskSha256().orElseThrow());
+            assertEquals("running", cluster.vm(last, "web").path("state").asText());
+            assertEquals(
+                    0, GuestLog.read(last.serialLog("web")).last().orElseThrow().errors());
+        }
+    }
+
+    private static void drainAlone(Cli cli) throws Exception {
+        cli.run("node", "leave").refused(6, "last");
+        Cli.Answer stuck = cli.run("drain", "node-1", "--watch");
+        assertTrue(stuck.code() == 6 && stuck.err().contains("web stays: no host for web"), stuck::toString);
+        cli.run("run", "--name", "more").refused(6, "node ready node-1");
+        assertTrue(cli.run("drain", "node-1", "--deadline", "1s", "--watch")
+                .ok()
+                .out()
+                .contains("web rests"));
+        cli.run("node", "ready", "node-1").ok();
+        cli.run("start", "web").ok();
+    }
+
+    private Member join(String name, int ports) throws Exception {
+        Member member = nodes.add(name, "127.0.0.1", ports, command -> command);
+        nodes.start(member);
+        nodes.awaitState(member, "standby", LIMIT_MS);
+        Cli.of(nodes, member)
+                .run("cluster", "join", "127.0.0.1:" + nodes.members().get(0).portBase())
+                .ok();
+        return member;
+    }
+
+    private void awaitCopies(Member asked) {
+        LocalCluster.await(
+                "copies are in place",
+                LIMIT_MS,
+                () -> nodes.client(asked).get("/cluster").required("copying").isEmpty());
+    }
+}

@@ -1,0 +1,134 @@
+package dev.stardust.chunk.ring;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.Pace;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.ring.HashRing;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Offers each chunk of this host to the hosts that should have it: the first of its shard's order that live. Only what they lack is read and
+ * sent; nothing is deleted.
+ */
+public final class CopyPass {
+    private static final int TRIES = 3;
+    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
+
+    private final ChunkNode node;
+    private final HashRing ring;
+    private final Set<String> living;
+    private final long bytesPerSecond;
+
+    /** @param bytesPerSecond 0 for no limit */
+    public CopyPass(ChunkNode node, HashRing ring, Set<String> living, long bytesPerSecond) {
+        this.node = node;
+        this.ring = ring;
+        this.living = Set.copyOf(living);
+        this.bytesPerSecond = bytesPerSecond;
+    }
+
+    /**
+     * Returns when all of them have all on their disks. A host that fails keeps no other from its copies.
+     *
+     * @param progress hears of chunks, not bytes
+     * @throws IOException that names a host which did not take them, as none does once the ring has changed
+     */
+    public void run(Progress progress) throws IOException {
+        ChunkStore store = node.store();
+        Map<String, IOException> failed = new TreeMap<>();
+        long done = 0;
+        for (int segment : store.segmentNumbers()) {
+            List<ChunkId> ids = store.chunksIn(segment);
+            for (Map.Entry<String, List<ChunkId>> due : byHost(ids).entrySet()) {
+                try {
+                    for (List<ChunkId> batch :
+                            failed.containsKey(due.getKey()) ? List.<List<ChunkId>>of() : Batches.of(due.getValue())) {
+                        new Pace(bytesPerSecond).took(offer(due.getKey(), batch));
+                    }
+                } catch (CompletionException e) {
+                    failed.put(
+                            due.getKey(),
+                            new IOException("host " + due.getKey() + " takes no copies: " + Causes.text(e), e));
+                }
+            }
+            done += ids.size();
+            progress.bytes(done, Math.max(done, store.stats().chunks()));
+        }
+        if (!failed.isEmpty()) {
+            throw failed.values().iterator().next();
+        }
+    }
+
+    private Map<String, List<ChunkId>> byHost(List<ChunkId> ids) {
+        Map<String, List<ChunkId>> due = new HashMap<>();
+        Map<Integer, List<String>> holders = new HashMap<>();
+        for (ChunkId id : ids) {
+            holders.computeIfAbsent(ChunkNode.shardOf(id), this::holders)
+                    .forEach(host ->
+                            due.computeIfAbsent(host, none -> new ArrayList<>()).add(id));
+        }
+        due.remove(node.host());
+        return due;
+    }
+
+    private List<String> holders(int shard) {
+        return ring.readOrder(shard).stream()
+                .filter(living::contains)
+                .limit(ring.snapshot().replication())
+                .toList();
+    }
+
+    /** Gives how many bytes were sent. A chunk that is found damaged fails one try, and is not here at the next. */
+    private long offer(String host, List<ChunkId> batch) throws IOException {
+        AtomicLong sent = new AtomicLong();
+        for (int tried = 1; ; tried++) {
+            List<ChunkId> here = new ArrayList<>();
+            for (ChunkId id : new LinkedHashSet<>(batch)) {
+                if (node.store().locate(id).isPresent()) {
+                    here.add(id);
+                }
+            }
+            try {
+                if (!here.isEmpty()) {
+                    node.client()
+                            .offer(
+                                    host,
+                                    ring.epoch(),
+                                    here,
+                                    true,
+                                    wanted -> CompletableFuture.supplyAsync(() -> read(wanted, sent), node.blocking()))
+                            .join();
+                }
+                return sent.get();
+            } catch (CompletionException e) {
+                if (tried == TRIES) {
+                    throw e;
+                }
+                LockSupport.parkNanos(RETRY_NS);
+            }
+        }
+    }
+
+    private List<StoredChunk> read(Set<ChunkId> wanted, AtomicLong bytes) {
+        List<StoredChunk> chunks = wanted.stream()
+                .flatMap(id -> ChunkShard.readable(node.store(), id).stream())
+                .toList();
+        chunks.forEach(chunk -> bytes.addAndGet(chunk.bytes().remaining()));
+        return chunks;
+    }
+}

@@ -1,0 +1,89 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Nodes.Drain;
+import dev.stardust.ops.resource.Nodes.Leaving;
+import java.io.PrintWriter;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "drain",
+        mixinStandardHelpOptions = true,
+        description = "Moves the running VMs off a host, which gets no more until 'node ready'.")
+final class DrainCommand extends AskCommand<Drain> {
+    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final Pattern TIME = Pattern.compile("([0-9]{1,5})([smh]?)");
+
+    @Parameters(paramLabel = "HOST")
+    private String host;
+
+    @Option(
+            names = "--deadline",
+            paramLabel = "TIME",
+            description = "shut down what is still there after so long: 90s, 10m, 1h (default: it runs on)")
+    private String deadline;
+
+    @Option(
+            names = {"-w", "--watch"},
+            description = "wait until no VM runs there; ends with 6 if some stay")
+    private boolean watch;
+
+    @Override
+    Drain ask(ApiClient client) {
+        Drain drain = client.ask(Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : seconds()), host);
+        Set<String> told = new HashSet<>();
+        while (watch && !all(drain, "rests")) {
+            drain.vms().stream()
+                    .filter(vm -> vm.state().equals("moving")
+                            || !(vm.reason().isEmpty() || vm.state().equals("busy")))
+                    .map(DrainCommand::line)
+                    .filter(told::add)
+                    .forEach(System.err::println);
+            if (drain.deadline() == null && all(drain, "rests", "stays")) {
+                throw new CliException(
+                        CliException.REFUSED,
+                        "VMs that cannot move still run on " + host + ": stop them, or give a --deadline");
+            }
+            LockSupport.parkNanos(LOOK_NS);
+            drain = client.ask(Nodes.DRAINING, null, host);
+        }
+        return drain;
+    }
+
+    private static boolean all(Drain drain, String... states) {
+        return drain.vms().stream().map(Leaving::state).allMatch(Set.of(states)::contains);
+    }
+
+    private int seconds() {
+        Matcher time = TIME.matcher(deadline);
+        if (!time.matches()) {
+            throw new CliException(
+                    CliException.USAGE, "--deadline is a time like 90s, 10m or 1h, not '" + deadline + "'");
+        }
+        return Integer.parseInt(time.group(1)) * Map.of("m", 60, "h", 3600).getOrDefault(time.group(2), 1);
+    }
+
+    private static String line(Leaving vm) {
+        return Printable.of(vm.name() + " " + vm.state() + (vm.to().isEmpty() ? "" : " to " + vm.to())
+                + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
+    }
+
+    @Override
+    void show(PrintWriter out, Drain drain) {
+        drain.vms().forEach(vm -> out.println(line(vm)));
+        out.println(
+                all(drain, "rests")
+                        ? "no VM runs on " + drain.host()
+                        : drain.host() + " is being drained"
+                                + (drain.deadline() == null ? "" : " until " + drain.deadline()));
+    }
+}

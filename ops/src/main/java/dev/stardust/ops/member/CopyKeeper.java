@@ -1,0 +1,102 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Has this host's chunks follow when hosts come, go or stay away, and tells the registry how far that is. */
+final class CopyKeeper implements AutoCloseable {
+    /** Of a host that has done nothing yet. */
+    static final CopyEntry NONE = new CopyEntry(0, Set.of(), 0, "");
+
+    private static final Logger LOG = LoggerFactory.getLogger(CopyKeeper.class);
+    private static final long LOOK_S = 2;
+
+    private final String host;
+    private final Catalog catalog;
+    private final ChunkNode chunks;
+    private final long bytesPerSecond;
+    private final CopyTimes times = new CopyTimes();
+    private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor(task -> {
+        Thread made = new Thread(task, "copies");
+        made.setDaemon(true);
+        return made;
+    });
+
+    /** @param bytesPerSecond 0 if it is to copy nothing */
+    CopyKeeper(String host, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {
+        this.host = host;
+        this.catalog = catalog;
+        this.chunks = chunks;
+        this.bytesPerSecond = bytesPerSecond;
+        var unused = thread.scheduleWithFixedDelay(this::look, LOOK_S, LOOK_S, TimeUnit.SECONDS);
+    }
+
+    private void look() {
+        try {
+            Picture picture = catalog.now();
+            HashRing ring = chunks.currentRing();
+            CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
+            if (ring.members().contains(host)
+                    && times.begins(picture.find(Kind.COPIES, host).orElse(NONE), due, nowMs())) {
+                copy(new CopyPass(chunks, ring, picture.living(), bytesPerSecond), due);
+            }
+        } catch (RuntimeException e) {
+            LOG.info("copies of chunks have to wait: {}", Causes.text(e));
+        }
+    }
+
+    private void copy(CopyPass pass, CopyEntry due) {
+        try {
+            if (bytesPerSecond == 0) {
+                tell(due.at(0, "it was started with --copy-mibs 0"));
+                return;
+            }
+            pass.run((done, total) -> tell(due.at((int) (99 * done / Math.max(1, total)), "")));
+            tell(due.at(100, ""));
+        } catch (IOException e) {
+            if (!thread.isShutdown()) {
+                LOG.warn("{}", e.getMessage());
+                tell(due.at(0, String.valueOf(e.getMessage())));
+            }
+        } finally {
+            times.ended(nowMs());
+        }
+    }
+
+    private void tell(CopyEntry now) {
+        if (catalog.now()
+                .find(Kind.COPIES, host)
+                .filter(told -> !told.equals(now))
+                .isPresent()) {
+            catalog.change(
+                            "telling of copies",
+                            picture -> new Change<>(List.of(), List.of(Kind.COPIES.put(host, now)), null))
+                    .toCompletableFuture()
+                    .join();
+        }
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}

@@ -1,0 +1,36 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.vm.catalog.CopyEntry;
+
+/** When a host gives out copies, as a plain state machine; times are milliseconds of a clock that never goes back. */
+final class CopyTimes {
+    /** Hosts often join one after the other. */
+    static final long AFTER_CHANGE_MS = 10_000;
+
+    /** A host that only restarts is back by then. */
+    static final long AFTER_LOSS_MS = 300_000;
+
+    static final long AFTER_FAILURE_MS = 60_000;
+
+    private CopyEntry seen;
+    private long dueMs;
+
+    /**
+     * Whether to begin now.
+     *
+     * @param told what this host has said last
+     * @param due what is to be done as things are
+     */
+    boolean begins(CopyEntry told, CopyEntry due, long nowMs) {
+        if (!due.equals(seen)) {
+            seen = due;
+            dueMs = nowMs + (told.away().containsAll(due.away()) ? AFTER_CHANGE_MS : AFTER_LOSS_MS);
+        }
+        return told.percentOf(due) < 100 && nowMs >= dueMs;
+    }
+
+    /** It has ended; should that not have done it, it is tried again. */
+    void ended(long nowMs) {
+        dueMs = nowMs + AFTER_FAILURE_MS;
+    }
+}

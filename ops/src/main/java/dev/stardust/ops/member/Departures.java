@@ -1,0 +1,214 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.registry.LeaseKeeper;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.cluster.ring.RingMembership;
+import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Takes hosts out of the cluster for good. Calls block; one that broke off can be made again. */
+public record Departures(Member member) {
+    /** In the data folder of a host that has left. */
+    private static final String LEFT = "left";
+
+    /** What is on one host alone. */
+    public record Held(List<String> vms, List<String> volumes) {
+        static Held on(Picture picture, String host) {
+            return new Held(
+                    picture.placements().keySet().stream()
+                            .filter(vm -> picture.placements().get(vm).host().equals(host))
+                            .toList(),
+                    picture.volumes().keySet().stream()
+                            .filter(volume ->
+                                    picture.volumes().get(volume).host().equals(host))
+                            .toList());
+        }
+
+        void requireNone(String host, String remedy) {
+            if (!vms.isEmpty() || !volumes.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "host " + host + " has "
+                                + Stream.concat(
+                                                vms.stream().map(vm -> "VM " + vm),
+                                                volumes.stream().map(volume -> "volume " + volume))
+                                        .collect(Collectors.joining(", "))
+                                + ": " + remedy);
+            }
+        }
+    }
+
+    /** An older node would place VMs on a host that is drained, and restore no copies. */
+    public static void requireUpgraded(Picture picture) {
+        picture.living().stream()
+                .filter(host -> picture.find(Kind.COPIES, host).isEmpty())
+                .findFirst()
+                .ifPresent(host -> {
+                    throw new ClusterException(
+                            ErrorCode.REFUSED,
+                            "host " + picture.hostName(host)
+                                    + " runs an older Stardust, which cannot do that: upgrade it first");
+                });
+    }
+
+    /** Refuses the data folder of a host that has left. */
+    public static void requireNotLeft(Path data) {
+        if (Files.exists(data.resolve(LEFT))) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the node of " + data + " has left its cluster: start one with an empty data folder");
+        }
+    }
+
+    /** Gives up a host that does not live; tells what was lost with it. */
+    public Held remove(String name, boolean force) {
+        Picture picture = current();
+        String host = picture.hostNamed(name);
+        requireAway(picture, host);
+        requireUpgraded(picture);
+        Held lost = Held.on(picture, host);
+        if (!force) {
+            lost.requireNone(name, "start its node again, or give them up by --force");
+            if (picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, host)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "host " + name
+                                + " may have the only copies of some chunks: start the nodes that are away and wait until 'stardust cluster status' has all copies in place, or give them up by --force");
+            }
+        }
+        // First: from then on it cannot come back.
+        done(member.registry().removePeer(host, picture.living()));
+        done(new RingMembership(member.registry()).leave(host));
+        lost.vms()
+                .forEach(
+                        vm -> done(member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo))));
+        lost.volumes().forEach(volume -> write(List.of(Kind.VOLUMES.delete(volume))));
+        write(forgetting(picture, host));
+        return lost;
+    }
+
+    /** The first ring has one host, which gives its copies to nobody. */
+    private static boolean hasGivenCopies(Picture picture, String host) {
+        return picture.find(Kind.COPIES, host)
+                .filter(told -> told.percent() == 100 && told.epoch() > 1)
+                .isPresent();
+    }
+
+    private static void requireAway(Picture picture, String host) {
+        if (picture.living().contains(host)) {
+            HostAddress at = picture.hosts().get(host).address();
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "host " + picture.hostName(host) + " is alive: drain it, then 'stardust node leave --node "
+                            + at.host() + ":" + at.httpPort() + "'");
+        }
+    }
+
+    /**
+     * This host hands over its chunks and its vote.
+     *
+     * @param progress hears of bytes of its store
+     */
+    public void leave(Path data, Progress progress) throws IOException {
+        String self = member.identity().hostId();
+        if (current().hosts().containsKey(self)) {
+            requireDispensable(current(), self);
+            write(List.of(Kind.DRAINS.put(self, new DrainEntry(null))));
+            handOverChunks(self, progress);
+            member.lease().close();
+            write(forgetting(current(), self));
+        }
+        done(member.registry().removePeer(self, current().living()));
+        try {
+            DurableFiles.replace(data.resolve(LEFT), new byte[0]);
+        } finally {
+            member.left().complete(null);
+        }
+    }
+
+    private void handOverChunks(String self, Progress progress) throws IOException {
+        HashRing ring = HashRing.of(done(new RingMembership(member.registry()).leave(self)));
+        long bytes = member.store().stats().storedBytes();
+        try {
+            new CopyPass(member.chunks(), ring, ring.members(), 0)
+                    .run((done, total) -> progress.bytes((long) ((double) bytes * done / Math.max(1, total)), bytes));
+            requireDispensable(current(), self); // What was decided just before its drain has come by now.
+        } catch (IOException | RuntimeException e) {
+            done(member.joinRing());
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    Causes.text(e) + "; this host stays, drained: try again, or 'stardust node ready'");
+        }
+    }
+
+    private static void requireDispensable(Picture picture, String self) {
+        String name = picture.hostName(self);
+        requireUpgraded(picture);
+        if (picture.hosts().size() == 1) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + name
+                            + " is the cluster's last: remove its VMs, stop its node and delete its data folder");
+        }
+        picture.hosts().keySet().stream()
+                .filter(host -> !picture.living().contains(host))
+                .findFirst()
+                .ifPresent(host -> {
+                    throw new ClusterException(
+                            ErrorCode.REFUSED,
+                            "host " + picture.hostName(host) + " "
+                                    + picture.stateOf(host).words() + ": start it or 'stardust node rm' it first");
+                });
+        Held.on(picture, self)
+                .requireNone(
+                        name,
+                        "'stardust drain " + name
+                                + "' moves VMs that run; clone the rest to another host, and remove it");
+        if (picture.vms().keySet().stream()
+                .anyMatch(vm -> picture.goingTo(vm).filter(self::equals).isPresent())) {
+            throw new ClusterException(ErrorCode.CONFLICT, "a VM is on its way to host " + name + ": drain that first");
+        }
+    }
+
+    private static List<Op> forgetting(Picture picture, String host) {
+        List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
+        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES).forEach(kind -> ops.add(kind.delete(host)));
+        picture.all(Kind.HOST_NAMES).forEach((name, holder) -> {
+            if (holder.equals(host)) {
+                ops.add(Kind.HOST_NAMES.delete(name));
+            }
+        });
+        return ops;
+    }
+
+    private void write(List<Op> ops) {
+        done(member.catalog().change("taking a host out", picture -> new Change<>(List.of(), ops, null)));
+    }
+
+    private Picture current() {
+        return done(member.catalog().current());
+    }
+
+    private static <T> T done(CompletionStage<T> stage) {
+        return stage.toCompletableFuture().join();
+    }
+}

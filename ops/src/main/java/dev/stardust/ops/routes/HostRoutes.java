@@ -1,0 +1,153 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Departures;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Nodes.Drain;
+import dev.stardust.ops.resource.Nodes.Leaving;
+import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** Hosts that are drained, leave, or are given up. */
+final class HostRoutes {
+    private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
+
+    private final Settings settings;
+    private final Supplier<Member> node;
+    private final AsyncPermits departures = new AsyncPermits(1);
+
+    HostRoutes(Settings settings, Supplier<Member> node) {
+        this.settings = settings;
+        this.node = node;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Nodes.DRAIN, call -> drain(call.word("host"), call.body().seconds()))
+                .on(Nodes.DRAINING, call -> draining(call.word("host")))
+                .on(Nodes.READY, call -> ready(call.word("host")))
+                .on(
+                        Nodes.REMOVE,
+                        call -> departing(desk -> {
+                            Departures.Held lost = desk.remove(call.word("host"), call.is("force"));
+                            return new Nodes.Removed(call.word("host"), lost.vms(), lost.volumes());
+                        }))
+                .on(
+                        Nodes.LEAVE,
+                        call -> departing(desk -> FileWork.done(() -> {
+                            desk.leave(settings.data(), call.job()::progress);
+                            return new Named(settings.name());
+                        })));
+    }
+
+    private <T> CompletionStage<T> departing(Function<Departures, T> work) {
+        Member member = node.get();
+        return departures.run(() -> member.withFiles(() -> work.apply(new Departures(member))));
+    }
+
+    /** To ask again without a deadline keeps the one that there is. */
+    private CompletionStage<Drain> drain(String name, Integer seconds) {
+        if (seconds != null && seconds < 0) {
+            throw new ClusterException(ErrorCode.USAGE, "a deadline is in 0 seconds or more, not in " + seconds);
+        }
+        return node.get()
+                .catalog()
+                .change("draining " + name, picture -> {
+                    String host = picture.hostNamed(name);
+                    Departures.requireUpgraded(picture);
+                    DrainEntry drain = seconds == null
+                            ? picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null))
+                            : new DrainEntry(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));
+                    return new Change<>(
+                            List.of(picture.unchanged(Kind.HOSTS, host), picture.unchanged(Kind.DRAINS, host)),
+                            List.of(Kind.DRAINS.put(host, drain)),
+                            name);
+                })
+                .thenCompose(this::draining);
+    }
+
+    private CompletionStage<Named> ready(String name) {
+        return node.get()
+                .catalog()
+                .change(
+                        "ending the drain of " + name,
+                        picture -> new Change<>(
+                                List.of(), List.of(Kind.DRAINS.delete(picture.hostNamed(name))), new Named(name)));
+    }
+
+    private CompletionStage<Drain> draining(String name) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            String host = picture.hostNamed(name);
+            Long stopAtMs = picture.find(Kind.DRAINS, host)
+                    .orElseThrow(() -> new ClusterException(
+                            ErrorCode.NOT_FOUND,
+                            "host " + name + " is not drained, or no more: 'stardust drain " + name + "' begins that"))
+                    .stopAtMs();
+            if (!picture.living().contains(host)) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "host " + name + " " + picture.stateOf(host).words() + ": it is drained once it is back");
+            }
+            return member.hostDesk()
+                    .look(host)
+                    .exceptionally(silent -> Map.of())
+                    .thenCompose(views -> {
+                        List<CompletableFuture<Leaving>> vms =
+                                DrainPlan.of(picture, host, views, System.currentTimeMillis()).stream()
+                                        .map(step -> describe(picture, host, step))
+                                        .toList();
+                        return CompletableFuture.allOf(vms.toArray(CompletableFuture[]::new))
+                                .thenApply(done -> new Drain(
+                                        picture.hostName(host),
+                                        stopAtMs == null
+                                                ? null
+                                                : Instant.ofEpochMilli(stopAtMs).toString(),
+                                        vms.stream()
+                                                .map(CompletableFuture::join)
+                                                .toList()));
+                    });
+        });
+    }
+
+    /** Why a migration failed only its source knows. */
+    private CompletableFuture<Leaving> describe(Picture picture, String host, DrainPlan.Step step) {
+        return picture.find(Kind.MIGRATIONS, step.vm())
+                .filter(last -> step.fate() == DrainPlan.Fate.MOVES && "aborted".equals(last.state()))
+                .map(last -> node.get()
+                        .hosts()
+                        .<Migrations.Command, MigrationProgress>ask(
+                                host,
+                                Migrations.NAME,
+                                LOOK_TIMEOUT,
+                                "asking about a migration",
+                                told -> new Migrations.GetProgress(last.attempt(), told))
+                        .handle((progress, failure) -> "its last migration failed"
+                                + (failure == null && progress.known() ? ": " + progress.detail() : "")))
+                .orElse(CompletableFuture.completedStage(step.why()))
+                .thenApply(why -> new Leaving(
+                        step.vm(), step.fate().name().toLowerCase(Locale.ROOT), picture.hostName(step.to()), why))
+                .toCompletableFuture();
+    }
+}

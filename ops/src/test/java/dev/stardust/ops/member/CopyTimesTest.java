@@ -1,0 +1,36 @@
+package dev.stardust.ops.member;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.catalog.CopyEntry;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class CopyTimesTest {
+    private static final CopyEntry ALL = new CopyEntry(3, Set.of(), 0, "");
+    private static final CopyEntry DONE = ALL.at(100, "");
+
+    private final CopyTimes times = new CopyTimes();
+
+    @Test
+    void aHostThatRestartsCausesNoCopiesAndOneThatStaysAwayDoes() {
+        CopyEntry without = new CopyEntry(3, Set.of("b"), 0, "");
+        long wait = CopyTimes.AFTER_LOSS_MS;
+        assertFalse(times.begins(DONE, without, 0));
+        assertFalse(times.begins(DONE, without, wait - 1));
+        assertFalse(times.begins(DONE, ALL, wait));
+        assertFalse(times.begins(DONE, ALL, 3 * wait));
+        assertFalse(times.begins(DONE, without, 4 * wait));
+        assertTrue(times.begins(DONE, without, 5 * wait));
+    }
+
+    @Test
+    void aNewRingIsFollowedSoonAndAgainAfterAFailure() {
+        assertFalse(times.begins(CopyKeeper.NONE, ALL, 0));
+        assertTrue(times.begins(CopyKeeper.NONE, ALL, CopyTimes.AFTER_CHANGE_MS));
+        times.ended(CopyTimes.AFTER_CHANGE_MS);
+        assertFalse(times.begins(ALL.at(0, "full"), ALL, CopyTimes.AFTER_FAILURE_MS));
+        assertTrue(times.begins(ALL.at(0, "full"), ALL, 2 * CopyTimes.AFTER_FAILURE_MS));
+    }
+}

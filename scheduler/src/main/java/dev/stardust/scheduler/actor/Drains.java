@@ -1,0 +1,80 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.scheduler.placement.DrainPlan.Fate;
+import dev.stardust.scheduler.placement.DrainPlan.Step;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** On the leader: carries out the {@link DrainPlan} of each host that is drained, a few VMs at a time. */
+final class Drains {
+    private static final int AT_ONCE = 2;
+    private static final long AGAIN_MS = 30_000;
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final Consumer<Attempt> move;
+
+    /** When each VM was last told to leave that place: one that fails lets the others go first. */
+    private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
+
+    Drains(Catalog catalog, HostDesk hosts, Consumer<Attempt> move) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.move = move;
+    }
+
+    /** Returns at once. A host that does not answer is asked again the next time. */
+    void tick() {
+        Picture picture = catalog.now();
+        for (String host : picture.all(Kind.DRAINS).keySet()) {
+            if (picture.living().contains(host)) {
+                hosts.look(host).thenCompose(views -> catalog.current()
+                        .thenAccept(now -> act(now, host, views, System.currentTimeMillis())));
+            }
+        }
+    }
+
+    private synchronized void act(Picture picture, String host, Map<String, VmView> views, long nowMs) {
+        if (picture.find(Kind.DRAINS, host).isEmpty()) {
+            return;
+        }
+        triedMs.keySet().retainAll(picture.placements().entrySet());
+        List<Step> steps = DrainPlan.of(picture, host, views, nowMs);
+        steps.stream()
+                .filter(step -> step.fate() == Fate.STOPS)
+                .forEach(step -> hosts.tell(
+                        host, step.vm(), STOP_TIMEOUT, told -> new HostActor.Act(step.vm(), HostActor.Verb.END, told)));
+        Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
+        List<Step> next = steps.stream()
+                .filter(step -> step.fate() == Fate.MOVES && Math.abs(nowMs - tried.apply(step)) >= AGAIN_MS)
+                .sorted(Comparator.comparing(tried))
+                .limit(Math.max(
+                        0,
+                        AT_ONCE
+                                - steps.stream()
+                                        .filter(step -> step.fate() == Fate.MOVING)
+                                        .count()))
+                .toList();
+        for (Step step : next) {
+            Placement from = picture.placed(step.vm());
+            triedMs.put(Map.entry(step.vm(), from), nowMs);
+            move.accept(new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch()));
+        }
+    }
+}

@@ -1,0 +1,108 @@
+package dev.stardust.scheduler.placement;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** What becomes of the VMs of a host that is drained. Pure, so a new leader goes on where the last one was. */
+public final class DrainPlan {
+    private DrainPlan() {}
+
+    /** What is done to a VM. */
+    public enum Fate {
+        /** It is on its way. */
+        MOVING,
+        /** It is to move. */
+        MOVES,
+        /** It is shut down. */
+        STOPS,
+        /** It starts or ends; nothing is decided before that is over. */
+        BUSY,
+        /** It runs, and cannot move. */
+        STAYS,
+        /** It does not run; its disks stay. */
+        RESTS
+    }
+
+    /**
+     * Of one VM.
+     *
+     * @param to id of the host that it goes to, else empty
+     * @param why it does not move, else empty
+     */
+    public record Step(String vm, Fate fate, String to, String why) {}
+
+    /**
+     * A step for each VM of that host.
+     *
+     * @param views what the host says of them
+     */
+    public static List<Step> of(Picture picture, String host, Map<String, VmView> views, long nowMs) {
+        boolean late = picture.find(Kind.DRAINS, host)
+                .map(DrainEntry::stopAtMs)
+                .filter(at -> nowMs >= at)
+                .isPresent();
+        List<Step> steps = new ArrayList<>();
+        List<Demand> demands = new ArrayList<>();
+        picture.placements().forEach((vm, place) -> {
+            if (place.host().equals(host) && picture.vms().containsKey(vm)) {
+                settled(picture, vm, views.get(vm), late)
+                        .ifPresentOrElse(steps::add, () -> demands.add(demand(picture, views.get(vm))));
+            }
+        });
+        // The largest first: small ones fit into what is left.
+        demands.sort(Comparator.comparingInt(demand -> -demand.mibOn().applyAsInt(host)));
+        for (Decision decision : Placer.place(HostView.of(picture), demands)) {
+            if (decision instanceof Decision.Placed placed) {
+                steps.add(new Step(placed.demand().vm(), Fate.MOVES, placed.hostId(), ""));
+            } else if (decision instanceof Decision.Refused refused) {
+                steps.add(new Step(refused.demand().vm(), Fate.STAYS, "", refused.message()));
+            }
+        }
+        return steps;
+    }
+
+    /** Empty for one that looks for a host. */
+    private static Optional<Step> settled(Picture picture, String vm, VmView view, boolean late) {
+        if (picture.goingTo(vm).isPresent()) {
+            return picture.goingTo(vm).map(to -> new Step(vm, Fate.MOVING, to, ""));
+        }
+        if (view != null && view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)) {
+            return Optional.of(new Step(vm, Fate.RESTS, "", "it is " + view.state() + ", and only VMs that run move"));
+        }
+        if (view == null || !view.in(VmState.RUNNING)) {
+            return Optional.of(new Step(
+                    vm, Fate.BUSY, "", view == null ? "its host tells nothing of it" : "it is " + view.state()));
+        }
+        if (late) {
+            return Optional.of(new Step(vm, Fate.STOPS, "", "the deadline has passed"));
+        }
+        try {
+            picture.vms().get(vm).spec().requireMovable();
+            return Optional.empty();
+        } catch (ClusterException e) {
+            return Optional.of(new Step(vm, Fate.STAYS, "", e.getMessage()));
+        }
+    }
+
+    private static Demand demand(Picture picture, VmView view) {
+        VmEntry vm = picture.vms().get(view.name());
+        return new Demand(
+                view.name(),
+                host -> picture.costMib(vm, host),
+                "",
+                view.hypervisor().split("/", 2)[0],
+                vm.group(),
+                Set.of());
+    }
+}
