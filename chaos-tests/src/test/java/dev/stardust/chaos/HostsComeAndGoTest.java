@@ -80,6 +80,7 @@ class HostsComeAndGoTest {
                 LocalCluster.await("its node ends", LIMIT_MS, () -> LocalCluster.nodeProcesses(leaving)
                         .isEmpty());
             }
+            assertTrue(Files.readString(last.data().resolve("node.log")).contains("votes from now on"));
             assertEquals(6, nodes.start(second).waitFor());
             cli.run("run", "--name", "new", "--memory", "32MiB", "--image", "unread", "--args", GUEST)
                     .ok();
@@ -101,6 +102,7 @@ class HostsComeAndGoTest {
         cli.run("node", "leave").refused(6, "last");
         Cli.Answer stuck = cli.run("drain", "node-1", "--watch");
         assertTrue(stuck.code() == 6 && stuck.err().contains("web stays: no host for web"), stuck::toString);
+        cli.run("volume", "create", "more").refused(6, "is drained");
         cli.run("run", "--name", "more").refused(6, "node ready node-1");
         assertTrue(cli.run("drain", "node-1", "--deadline", "1s", "--watch")
                 .ok()

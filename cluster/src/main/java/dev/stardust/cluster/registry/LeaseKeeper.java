@@ -13,6 +13,9 @@ import org.slf4j.LoggerFactory;
 
 /** Holds a host's lease: the thread around {@link LeaseKeeperCore}. */
 public final class LeaseKeeper implements AutoCloseable {
+    /** Prefix of the keys of hosts that were given up: they get no lease any more. */
+    public static final String REMOVED = "removed/";
+
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
 
     private final Registry registry;

@@ -26,6 +26,7 @@ final class LeaseKeeperCore {
 
     private final String lease;
     private final String aliveKey;
+    private final String removedKey;
     private final String bootId;
     private final long ttlMs;
     private final Supplier<String> requestIds;
@@ -40,6 +41,7 @@ final class LeaseKeeperCore {
     LeaseKeeperCore(String lease, String aliveKey, String bootId, long ttlMs, Supplier<String> requestIds) {
         this.lease = lease;
         this.aliveKey = aliveKey;
+        this.removedKey = LeaseKeeper.REMOVED + aliveKey.substring(aliveKey.indexOf('/') + 1);
         this.bootId = bootId;
         this.ttlMs = ttlMs;
         this.requestIds = requestIds;
@@ -60,7 +62,7 @@ final class LeaseKeeperCore {
     private Txn grant() {
         return new Txn(
                 requestIds.get(),
-                List.of(),
+                List.of(new Compare.Absent(removedKey)),
                 List.of(new Op.LeaseRenew(lease, ttlMs), new Op.Put(aliveKey, bootId, lease)));
     }
 

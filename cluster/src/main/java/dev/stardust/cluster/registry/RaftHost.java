@@ -134,7 +134,6 @@ final class RaftHost {
     private boolean wasPromoted() {
         return division()
                 .filter(d -> d.getInfo().isListener()
-                        && d.getRaftConf().getPreviousPeers().isEmpty()
                         && d.getRaftConf().getLogEntryIndex() <= d.getRaftLog().getFlushIndex()
                         && RaftMembers.Membership.of(d.getRaftConf()).votes(settings.peerId()))
                 .isPresent();

@@ -73,7 +73,7 @@ class LeaseKeeperCoreTest {
         assertEquals(List.of(new Effect.Lost()), core.answered(renewal.attempt(), false));
         assertEquals(List.of(), core.answered(other.attempt(), true), "sent for the lost lease");
         Effect.Send again = send(501);
-        assertEquals(List.of(), again.txn().when());
+        assertEquals(List.of(new Compare.Absent("removed/h")), again.txn().when());
         assertEquals(List.of(new Effect.Confirmed(1501 * MS)), core.answered(again.attempt(), true));
     }
 }

@@ -23,8 +23,14 @@ final class CopyTimes {
      */
     boolean begins(CopyEntry told, CopyEntry due, long nowMs) {
         if (!due.equals(seen)) {
+            long nextMs = nowMs + (told.away().containsAll(due.away()) ? AFTER_CHANGE_MS : AFTER_LOSS_MS);
+            // One host that comes and goes must not put off the copies of another that stays away.
+            boolean staysAway = seen != null
+                    && seen.away().stream()
+                            .anyMatch(host ->
+                                    due.away().contains(host) && !told.away().contains(host));
+            dueMs = staysAway ? Math.min(dueMs, nextMs) : nextMs;
             seen = due;
-            dueMs = nowMs + (told.away().containsAll(due.away()) ? AFTER_CHANGE_MS : AFTER_LOSS_MS);
         }
         return told.percentOf(due) < 100 && nowMs >= dueMs;
     }

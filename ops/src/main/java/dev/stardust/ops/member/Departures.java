@@ -20,7 +20,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -82,11 +85,15 @@ public record Departures(Member member) {
     /** Gives up a host that does not live; tells what was lost with it. */
     public Held remove(String name, boolean force) {
         Picture picture = current();
+        if (!picture.hosts().containsKey(name) && member.registry().voters().contains(name)) {
+            done(member.registry().removePeer(name, picture.living())); // It died while it left, or joined.
+            return Held.on(picture, name);
+        }
         String host = picture.hostNamed(name);
         requireAway(picture, host);
         requireUpgraded(picture);
         Held lost = Held.on(picture, host);
-        if (!force) {
+        if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "start its node again, or give them up by --force");
             if (picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, host)) {
                 throw new ClusterException(
@@ -96,6 +103,13 @@ public record Departures(Member member) {
             }
         }
         // First: from then on it cannot come back.
+        done(member.catalog().change("giving up host " + name, now -> {
+            requireAway(now, host);
+            return new Change<>(
+                    List.of(now.unchanged(Kind.ALIVE, host)),
+                    List.of(Kind.REMOVED.put(host, now.hostName(host))),
+                    null);
+        }));
         done(member.registry().removePeer(host, picture.living()));
         done(new RingMembership(member.registry()).leave(host));
         lost.vms()
@@ -106,10 +120,13 @@ public record Departures(Member member) {
         return lost;
     }
 
-    /** The first ring has one host, which gives its copies to nobody. */
-    private static boolean hasGivenCopies(Picture picture, String host) {
+    /** Whether it had given all its chunks to others since the ring last changed. */
+    private boolean hasGivenCopies(Picture picture, String host) {
+        HashRing ring = member.chunks().currentRing();
         return picture.find(Kind.COPIES, host)
-                .filter(told -> told.percent() == 100 && told.epoch() > 1)
+                .filter(told -> told.percent() == 100
+                        && told.epoch() == ring.epoch()
+                        && ring.members().size() - told.away().size() > 1)
                 .isPresent();
     }
 
@@ -134,10 +151,18 @@ public record Departures(Member member) {
             requireDispensable(current(), self);
             write(List.of(Kind.DRAINS.put(self, new DrainEntry(null))));
             handOverChunks(self, progress);
+        }
+        try {
             member.lease().close();
             write(forgetting(current(), self));
+            done(member.registry().removePeer(self, current().living()));
+        } catch (CompletionException e) {
+            throw new ClusterException(
+                    ErrorCode.TIMEOUT,
+                    Causes.text(e)
+                            + "; this host may still vote: keep it running and try again, or ask another for 'stardust node rm "
+                            + self + "'");
         }
-        done(member.registry().removePeer(self, current().living()));
         try {
             DurableFiles.replace(data.resolve(LEFT), new byte[0]);
         } finally {
@@ -146,17 +171,24 @@ public record Departures(Member member) {
     }
 
     private void handOverChunks(String self, Progress progress) throws IOException {
-        HashRing ring = HashRing.of(done(new RingMembership(member.registry()).leave(self)));
+        Set<String> others = new HashSet<>(current().living());
+        others.remove(self);
         long bytes = member.store().stats().storedBytes();
         try {
-            new CopyPass(member.chunks(), ring, ring.members(), 0)
+            // While readers still ask this host; then once more for what came meanwhile.
+            new CopyPass(member.chunks(), member.chunks().currentRing(), others, 0)
                     .run((done, total) -> progress.bytes((long) ((double) bytes * done / Math.max(1, total)), bytes));
-            requireDispensable(current(), self); // What was decided just before its drain has come by now.
+            HashRing without = HashRing.of(done(new RingMembership(member.registry()).leave(self)));
+            new CopyPass(member.chunks(), without, without.members(), 0).run(Progress.NONE);
+            Picture now = current();
+            requireDispensable(now, self); // What was decided just before its drain has come by now.
+            if (now.find(Kind.DRAINS, self).isEmpty()) {
+                throw new IOException("somebody has ended its drain");
+            }
         } catch (IOException | RuntimeException e) {
             done(member.joinRing());
             throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    Causes.text(e) + "; this host stays, drained: try again, or 'stardust node ready'");
+                    ErrorCode.REFUSED, Causes.text(e) + "; this host stays: try again, or 'stardust node ready'");
         }
     }
 

@@ -48,11 +48,19 @@ public final class HostNames {
                 }
             });
             ops.add(Kind.HOST_NAMES.put(name, hostId));
-            return new Change<>(List.of(picture.unchanged(Kind.HOST_NAMES, name)), ops, null);
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.HOST_NAMES, name), picture.unchanged(Kind.REMOVED, hostId)),
+                    ops,
+                    null);
         });
     }
 
     private static void requireFree(Picture picture, String name, String hostId) {
+        if (picture.find(Kind.REMOVED, hostId).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + name + " was removed from its cluster: start a node with an empty data folder");
+        }
         String holder = picture.all(Kind.HOST_NAMES).getOrDefault(name, hostId);
         if (!holder.equals(hostId) || isOfAnother(picture, name, hostId)) {
             throw new ClusterException(

@@ -58,12 +58,21 @@ final class VolumeRoutes {
         return member.catalog().change("making volume " + name, picture -> {
             requireNew(picture, name);
             String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
+            requireUndrained(picture, host);
             VolumeEntry volume = new VolumeEntry(host, sizeMib);
             return new Change<>(
                     List.of(picture.unchanged(Kind.VOLUMES, name)),
                     List.of(Kind.VOLUMES.put(name, volume)),
                     describe(picture, name, volume));
         });
+    }
+
+    static void requireUndrained(Picture picture, String host) {
+        if (picture.find(Kind.DRAINS, host).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + picture.hostName(host) + " is drained and gets no volumes: name another by --host");
+        }
     }
 
     static int sizeMib(String size) {

@@ -22,6 +22,7 @@ class CopyTimesTest {
         assertFalse(times.begins(DONE, ALL, wait));
         assertFalse(times.begins(DONE, ALL, 3 * wait));
         assertFalse(times.begins(DONE, without, 4 * wait));
+        assertFalse(times.begins(DONE, new CopyEntry(3, Set.of("b", "flaps"), 0, ""), 5 * wait - 1));
         assertTrue(times.begins(DONE, without, 5 * wait));
     }
 

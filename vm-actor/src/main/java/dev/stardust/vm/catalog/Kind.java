@@ -1,6 +1,7 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.membership.HostDirectory;
+import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Op;
 import java.util.List;
 import java.util.Optional;
@@ -23,6 +24,9 @@ public final class Kind<T> {
 
     /** Which host has that name. */
     public static final Kind<String> HOST_NAMES = text("host-names/");
+
+    /** The names that hosts had which were given up. */
+    public static final Kind<String> REMOVED = text(LeaseKeeper.REMOVED);
 
     public static final Kind<DrainEntry> DRAINS = json("drains/", DrainEntry.class);
 
@@ -66,6 +70,7 @@ public final class Kind<T> {
             STOPPED,
             HOST_NAMES,
             DRAINS,
+            REMOVED,
             COPIES,
             VMS,
             PLACEMENTS,
