@@ -30,6 +30,9 @@ public final class HostDirectory implements HostVerdicts {
     /** Prefix of the keys of hosts whose nodes were stopped on purpose; gone once such a node is started again. */
     public static final String STOPPED = "stopped/";
 
+    /** Prefix of what the keys of hosts held that are none any more. */
+    public static final String FORMER = "former-hosts/";
+
     private static final Logger LOG = LoggerFactory.getLogger(HostDirectory.class);
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -55,10 +58,14 @@ public final class HostDirectory implements HostVerdicts {
 
     /** The host whose actor system has this address. */
     public Optional<String> hostAt(Address artery) {
-        return registry.now().under(HOSTS).stream()
+        return idAt(HOSTS, artery);
+    }
+
+    private Optional<String> idAt(String prefix, Address artery) {
+        return registry.now().under(prefix).stream()
                 .filter(entry ->
                         parse(entry).filter(a -> a.artery().equals(artery)).isPresent())
-                .map(entry -> entry.key().substring(HOSTS.length()))
+                .map(entry -> entry.key().substring(prefix.length()))
                 .findFirst();
     }
 
@@ -106,7 +113,10 @@ public final class HostDirectory implements HostVerdicts {
     /** Dead means: it is in the registry and its lease is not. A host must be entered together with its first lease. */
     @Override
     public boolean dead(Address artery) {
-        return hostAt(artery).filter(id -> !alive(id)).isPresent();
+        return hostAt(artery)
+                .or(() -> idAt(FORMER, artery))
+                .filter(id -> !alive(id))
+                .isPresent();
     }
 
     private static JsonNode read(Entry entry) {

@@ -5,6 +5,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /** Ends leases while this node leads: the thread around {@link LeaseExpirerCore}. Runs on every node. */
 public final class LeaseExpirer implements AutoCloseable {
@@ -54,7 +55,10 @@ public final class LeaseExpirer implements AutoCloseable {
                 if (error != null) {
                     LOG.warn("ending lease {} failed, looking again: {}", what.lease(), error.getMessage());
                 } else if (result.applied()) {
-                    LOG.warn("lease {} ended: {}", what.lease(), what.reason());
+                    // Those of bookings and of names are meant to run out.
+                    boolean ofHost = what.lease().startsWith(LeaseKeeper.leaseOf(""));
+                    LOG.atLevel(ofHost ? Level.WARN : Level.DEBUG)
+                            .log("lease {} ended: {}", what.lease(), what.reason());
                 }
             });
         }

@@ -45,6 +45,7 @@ final class RaftHost {
     private final RaftSettings settings;
     private final RaftProperties properties;
     private final RaftGroupId groupId;
+    private volatile boolean left;
     private final LocalView view;
     private final RaftIdentity identity;
     private volatile RaftServer server;
@@ -94,6 +95,11 @@ final class RaftHost {
         return RaftPeer.newBuilder().setId(peer.id()).setAddress(peer.address()).build();
     }
 
+    /** It has had itself removed: a server that closes for that stays closed. */
+    void left() {
+        left = true;
+    }
+
     RaftProperties properties() {
         return properties;
     }
@@ -113,7 +119,7 @@ final class RaftHost {
     /** Starts the server again when it has closed itself or lost its log: after a very long pause, a disk error, or its removal. */
     void restartIfClosed(long nowNs) {
         try {
-            if (!closed && nowNs - restartNotBefore >= 0 && !alive()) {
+            if (!closed && !left && nowNs - restartNotBefore >= 0 && !alive()) {
                 LOG.warn(
                         "the registry server of {} has closed itself or cannot write its log; starting it again",
                         settings.peerId());

@@ -122,6 +122,7 @@ final class RaftMembers {
                     throw reply.getException();
                 }
                 if (!next.has(host.selfId().toString())) {
+                    host.left();
                     return next; // It hears no more of the others.
                 }
             } catch (IOException e) {

@@ -3,14 +3,18 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
+import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -21,7 +25,7 @@ import picocli.CommandLine.Parameters;
         description = "Moves the running VMs off a host, which gets no more until 'node ready'.")
 final class DrainCommand extends AskCommand<Drain> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final Pattern TIME = Pattern.compile("([0-9]{1,5})([smh]?)");
+    private static final Pattern TIME = Pattern.compile("([0-9]{1,5})([smh])");
 
     @Parameters(paramLabel = "HOST")
     private String host;
@@ -41,6 +45,7 @@ final class DrainCommand extends AskCommand<Drain> {
     Drain ask(ApiClient client) {
         Drain drain = client.ask(Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : seconds()), host);
         Set<String> told = new HashSet<>();
+        List<String> were = drain.vms().stream().map(Leaving::name).toList();
         while (watch && !all(drain, "rests")) {
             drain.vms().stream()
                     .filter(vm -> vm.state().equals("moving")
@@ -56,7 +61,21 @@ final class DrainCommand extends AskCommand<Drain> {
             LockSupport.parkNanos(LOOK_NS);
             drain = client.ask(Nodes.DRAINING, null, host);
         }
+        if (watch) {
+            requireNoneLost(client, were);
+        }
         return drain;
+    }
+
+    private static void requireNoneLost(ApiClient client, List<String> moved) {
+        String lost = Stream.of(client.ask(Vms.LIST, null))
+                .filter(vm -> vm.state().equals("lost"))
+                .map(Vms.Vm::name)
+                .filter(moved::contains)
+                .collect(Collectors.joining(", "));
+        if (!lost.isEmpty()) {
+            throw new CliException(CliException.REFUSED, lost + " moved to a host that is dead now: see 'stardust ps'");
+        }
     }
 
     private static boolean all(Drain drain, String... states) {
@@ -73,7 +92,8 @@ final class DrainCommand extends AskCommand<Drain> {
     }
 
     private static String line(Leaving vm) {
-        return Printable.of(vm.name() + " " + vm.state() + (vm.to().isEmpty() ? "" : " to " + vm.to())
+        return Printable.of(vm.name() + " " + vm.state()
+                + (vm.to().isEmpty() ? "" : (vm.state().equals("queued") ? " for " : " to ") + vm.to())
                 + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
     }
 

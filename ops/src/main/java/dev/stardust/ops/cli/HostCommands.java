@@ -39,7 +39,7 @@ final class HostCommands {
 
         @Override
         void show(PrintWriter out, Named answer) {
-            out.println(answer.name() + " has left; its node ends, and its data folder can be deleted");
+            out.println(answer.name() + " has left; its data folder can be deleted once its node has ended");
         }
     }
 

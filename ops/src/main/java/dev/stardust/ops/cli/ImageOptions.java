@@ -81,13 +81,13 @@ final class ImageOptions {
         requireNoneBut(secrets.isEmpty());
     }
 
-    /** Refuses all but {@code -p}, and {@code --secret} if that goes. */
+    /** Refuses all but {@code -p}, {@code -d}, which such a VM is anyway, and {@code --secret} if that goes. */
     void requireNoneBut(boolean secret) {
-        if (command.given() || guest.given() || detached || remove || !secret || !volumes.isEmpty()) {
+        if (command.given() || guest.given() || remove || !secret || !volumes.isEmpty()) {
             throw new CliException(
                     CliException.USAGE,
-                    "-i, -t, -e, -w, -u, -d, --rm, --secret, -v and what says how its guest is (--entrypoint to --disk-size"
-                            + " in 'stardust run --help') are for an IMAGE that is started, as in 'stardust run IMAGE COMMAND'");
+                    "-i, -t, -e, -w, -u, --rm, --secret, -v and what says how its guest is (--entrypoint, --hostname,"
+                            + " --disk-size and the like) are for an IMAGE that is started, as in 'stardust run IMAGE COMMAND'");
         }
     }
 

@@ -23,6 +23,7 @@ import picocli.CommandLine.Option;
             NodeCommand.Start.class,
             NodeCommand.Ls.class,
             NodeCommand.Inspect.class,
+            DrainCommand.class,
             HostCommands.Ready.class,
             HostCommands.Leave.class,
             HostCommands.Remove.class

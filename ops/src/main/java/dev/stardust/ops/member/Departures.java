@@ -3,6 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -223,6 +224,8 @@ public record Departures(Member member) {
 
     private static List<Op> forgetting(Picture picture, String host) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
+        picture.find(Kind.HOSTS, host)
+                .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));
         Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES).forEach(kind -> ops.add(kind.delete(host)));
         picture.all(Kind.HOST_NAMES).forEach((name, holder) -> {
             if (holder.equals(host)) {

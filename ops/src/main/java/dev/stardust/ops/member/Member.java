@@ -18,6 +18,7 @@ import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.LeaseListener;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingView;
@@ -310,9 +311,19 @@ public final class Member implements AutoCloseable {
                         catalog.now().find(Kind.COPIES, identity.hostId()).orElse(CopyKeeper.NONE)),
                 new Op.LeaseRenew(LeaseKeeper.leaseOf(identity.hostId()), LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(identity.hostId()), bootId, LeaseKeeper.leaseOf(identity.hostId())));
-        await(
-                "entering the host into the registry",
-                new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
+        try {
+            await(
+                    "entering the host into the registry",
+                    new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
+        } catch (IOException e) {
+            // A host that was given up is told nothing any more, not even that.
+            throw e.getCause() instanceof RegistryException
+                    ? new IOException(
+                            e.getMessage()
+                                    + "; if this host was removed by 'node rm', start it with an empty data folder",
+                            e)
+                    : e;
+        }
         lease = LeaseKeeper.start(
                 registry, identity.hostId(), bootId, LEASE_TTL_MS, System::nanoTime, new LeaseListener() {
                     @Override

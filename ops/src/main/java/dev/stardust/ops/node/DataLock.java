@@ -41,7 +41,8 @@ final class DataLock implements AutoCloseable {
             channel.close();
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "another node uses the data folder " + data + ": end it, or name another folder with --data");
+                    "another node uses the data folder " + data
+                            + ": end it ('stardust node inspect' tells its pid), or name another folder with --data");
         }
         return new DataLock(channel);
     }

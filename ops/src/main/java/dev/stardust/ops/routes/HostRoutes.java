@@ -134,7 +134,7 @@ final class HostRoutes {
     /** Why a migration failed only its source knows. */
     private CompletableFuture<Leaving> describe(Picture picture, String host, DrainPlan.Step step) {
         return picture.find(Kind.MIGRATIONS, step.vm())
-                .filter(last -> step.fate() == DrainPlan.Fate.MOVES && "aborted".equals(last.state()))
+                .filter(last -> step.fate() == DrainPlan.Fate.QUEUED && "aborted".equals(last.state()))
                 .map(last -> node.get()
                         .hosts()
                         .<Migrations.Command, MigrationProgress>ask(

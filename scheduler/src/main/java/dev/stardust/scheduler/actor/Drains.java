@@ -62,7 +62,7 @@ final class Drains {
                         host, step.vm(), STOP_TIMEOUT, told -> new HostActor.Act(step.vm(), HostActor.Verb.END, told)));
         Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
         List<Step> next = steps.stream()
-                .filter(step -> step.fate() == Fate.MOVES && Math.abs(nowMs - tried.apply(step)) >= AGAIN_MS)
+                .filter(step -> step.fate() == Fate.QUEUED && Math.abs(nowMs - tried.apply(step)) >= AGAIN_MS)
                 .sorted(Comparator.comparing(tried))
                 .limit(Math.max(
                         0,

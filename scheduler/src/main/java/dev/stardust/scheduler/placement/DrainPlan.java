@@ -23,7 +23,7 @@ public final class DrainPlan {
         /** It is on its way. */
         MOVING,
         /** It is to move. */
-        MOVES,
+        QUEUED,
         /** It is shut down. */
         STOPS,
         /** It starts or ends; nothing is decided before that is over. */
@@ -64,7 +64,7 @@ public final class DrainPlan {
         demands.sort(Comparator.comparingInt(demand -> -demand.mibOn().applyAsInt(host)));
         for (Decision decision : Placer.place(HostView.of(picture), demands)) {
             if (decision instanceof Decision.Placed placed) {
-                steps.add(new Step(placed.demand().vm(), Fate.MOVES, placed.hostId(), ""));
+                steps.add(new Step(placed.demand().vm(), Fate.QUEUED, placed.hostId(), ""));
             } else if (decision instanceof Decision.Refused refused) {
                 steps.add(new Step(refused.demand().vm(), Fate.STAYS, "", refused.message()));
             }

@@ -14,9 +14,13 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The saved memories that VMs of this host run on before all of them is here. For any thread. */
 public final class LazyMemories implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(LazyMemories.class);
+
     /** What {@code ps} says. */
     private static final String WAITING = "waiting for parts of its memory that are not on this host";
 
@@ -81,6 +85,7 @@ public final class LazyMemories implements AutoCloseable {
             if (arrival.readers().size() >= MOST_READERS) {
                 throw new CrowdedException();
             }
+            LOG.info("VM {} starts before all its memory is here", vm.getFileName());
             Files.createFile(ArrivingFile.wanted(vm));
             arrival.add(vm);
             return true;
