@@ -64,21 +64,13 @@ class GuestCommandsTest {
                 .ok();
         // Named as a kernel of the user's, it may have an agent.
         String kernel = TestGuest.extract(folder).toString();
-        cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--host", host.name())
-                .ok();
-        cli.run("stop", "web").ok();
+        cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name()).ok();
         Path program = folder.resolve("stardust-agent");
         Path source = Cli.home().resolve("vm-actor/src/agent/build.sh");
         External.run(60, List.of(source.toString(), program.toString()));
         Path socket = host.vmFolder("web").resolve("agent.sock");
+        Files.deleteIfExists(socket); // QEMU has put its own port there.
         startAgent(program, socket);
-        cli.run("start", "web").ok();
-        if (nodes.client(asked).get("/vms/web").path("hypervisor").asText().startsWith("qemu")) {
-            // QEMU has put its own port there.
-            agent.destroyForcibly().waitFor();
-            Files.delete(socket);
-            startAgent(program, socket);
-        }
         LocalCluster.await(
                 "it is ready",
                 TIMEOUT_MS,

@@ -59,7 +59,7 @@ class DeviceKindsTest {
         for (DeviceKind kind : DeviceKinds.ALL) {
             JsonNode settings = kind.made(wanted, site);
             if (settings != null) {
-                made.put(kind.name(), settings.asText());
+                made.put(kind.name(), settings.isObject() ? settings.toString() : settings.asText());
             }
         }
         return made;
@@ -72,7 +72,7 @@ class DeviceKindsTest {
     @Test
     void aLinuxWithAnAgentHasWhatThatNeeds() throws IOException {
         assertEquals(Map.of(), made(new Site(false, false), null));
-        assertEquals(Map.of("rng", "true", "vsock", "/vm/vsock.sock"), made(new Site(false, true), null));
+        assertEquals(Map.of("rng", "true", "vsock", "{\"agent\":\"/vm/vsock.sock\"}"), made(new Site(false, true), null));
         assertEquals(Map.of("rng", "true"), made(new Site(true, true), null));
         assertEquals(
                 Map.of("rng", "x", "vsock", "/vm/vsock.sock", "balloon", "x", "cd", "/vm/x", "console", "x"),
