@@ -135,6 +135,9 @@ int main(int count, char **arguments) {
     if (count == 3 && strcmp(arguments[1], "--unpack") == 0) {
         return unpack(arguments[2]);
     }
+    if (count == 3 && strcmp(arguments[1], "--check") == 0) {
+        return atoi(arguments[2]) == 0 || network_answers((uint16_t)atoi(arguments[2])) ? 0 : 1;
+    }
     if (count >= 3 && strcmp(arguments[1], "--behind") == 0) {
         return start_behind(arguments + 2);
     }

@@ -220,3 +220,18 @@ void network_renew(const struct frame *frame) {
         send_frame(F_DONE, frame->stream, NULL, 0);
     }
 }
+
+static bool connects(const void *address, socklen_t length) {
+    int fd = socket(((const struct sockaddr *)address)->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool taken = fd >= 0 && connect(fd, address, length) == 0;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return taken;
+}
+
+bool network_answers(uint16_t port) {
+    struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    return connects(&four, sizeof four) || connects(&six, sizeof six);
+}

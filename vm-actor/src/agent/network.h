@@ -27,4 +27,7 @@ void network_renew(const struct frame *frame);
 /* ADDRESS/PREFIX,GATEWAY,SERVER...; the gateway and the servers may be missing. */
 bool network_parse(const char *text, struct address *address);
 
+/* Whether something takes a TCP connection at that port of loopback. */
+bool network_answers(uint16_t port);
+
 #endif

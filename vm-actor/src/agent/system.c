@@ -117,6 +117,21 @@ static void network(struct fields *fields) {
     metric(fields, "network_sent_bytes", sent);
 }
 
+/* CurrEstab, the ninth figure of the second line that begins so. */
+static void connections(struct fields *fields) {
+    FILE *in = fopen("/proc/net/snmp", "re");
+    char line[LINE_BYTES];
+    while (in != NULL && fgets(line, sizeof line, in) != NULL) {
+        unsigned long long open;
+        if (sscanf(line, "Tcp: %*d %*d %*d %*d %*u %*u %*u %*u %llu", &open) == 1) {
+            metric(fields, "tcp_connections", open);
+        }
+    }
+    if (in != NULL) {
+        fclose(in);
+    }
+}
+
 static void metrics(uint32_t stream) {
     struct fields fields;
     fields_begin(&fields);
@@ -125,6 +140,7 @@ static void metrics(uint32_t stream) {
     processors(&fields);
     root(&fields);
     network(&fields);
+    connections(&fields);
     send_fields(F_DONE, stream, &fields);
 }
 

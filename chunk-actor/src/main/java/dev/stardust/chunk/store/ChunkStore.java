@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import java.util.Set;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -361,23 +362,51 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
      * @throws IOException when another collection runs, the root cannot be read, or the disk fails; nothing is lost then
      */
     public SweepReport collect(Root root, IntPredicate held, boolean dryRun) throws IOException {
+        return alone(() -> {
+            writers.nextEpoch(index::nextEpoch);
+            try {
+                writers.awaitEarlier();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new InterruptedIOException("interrupted while writers of earlier are at work");
+            }
+            root.forEach(this, id -> index.touchAll(ChunkIndex.fingerprint(id)));
+            pins.keySet().forEach(id -> index.touchAll(ChunkIndex.fingerprint(id)));
+            return new Sweeper(this, index, segments, held, dryRun).sweep();
+        });
+    }
+
+    /** Is another once a collection has begun. */
+ public long epoch() {
+ return writers.epoch();
+ }
+
+/** Begins a collection in steps; fails while one frees space. */
+    public Marking mark() throws IOException {
+        return alone(() -> new Marking(this, index, ledger, writers));
+    }
+
+    /** A step of a collection. */
+    @FunctionalInterface
+    interface Collecting<T> {
+        T run() throws IOException;
+    }
+
+    <T> T alone(Collecting<T> step) throws IOException {
         if (!collecting.tryLock()) {
             throw new IOException("a collection of this chunk store runs already: wait for its end");
         }
         try {
             enter();
             leave();
-            writers.nextEpoch(index::nextEpoch);
-            writers.awaitEarlier();
-            root.forEach(this, id -> index.touchAll(ChunkIndex.fingerprint(id)));
-            pins.keySet().forEach(id -> index.touchAll(ChunkIndex.fingerprint(id)));
-            return new Sweeper(this, index, segments, held, dryRun).sweep();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted while writers of earlier are at work");
+            return step.run();
         } finally {
             collecting.unlock();
         }
+    }
+
+    Set<ChunkId> pins() {
+        return pins.keySet();
     }
 
     /** Is told how far a scrub is. */

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import java.util.BitSet;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -92,6 +93,19 @@ final class SegmentIndex {
         first.rawBytes -= othersRawBytes;
         first.storedBytes -= othersStoredBytes;
         return first;
+    }
+
+    /** All but these of its records, which have so many bytes in all. */
+    SegmentIndex without(BitSet gone, long goneRawBytes, long goneStoredBytes) {
+        SegmentIndex rest = copy();
+        rest.count = 0;
+        for (int i = gone.nextClearBit(0); i < count; i = gone.nextClearBit(i + 1)) {
+            rest.fingerprints[rest.count] = fingerprints[i];
+            rest.units[rest.count++] = units[i];
+        }
+        rest.rawBytes -= goneRawBytes;
+        rest.storedBytes -= goneStoredBytes;
+        return rest;
     }
 
     int count() {

@@ -140,6 +140,17 @@ final class SegmentLedger {
         storedBytes -= records.storedBytes();
     }
 
+    synchronized boolean isActive(int number) {
+        return segments.isActive(number);
+    }
+
+    /** A full segment has only these records left. */
+    synchronized void thinned(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes) throws IOException {
+        segments.file(number).writeIndex(rest);
+        rawBytes -= goneRawBytes;
+        storedBytes -= goneStoredBytes;
+    }
+
     synchronized StoreStats stats() {
         return new StoreStats(
                 index.size(), rawBytes, storedBytes, segments.count(), segments.damagedBytes(), index.bytes());

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
@@ -123,10 +124,17 @@ final class SegmentLog implements AutoCloseable {
 
     /** Deletes a full segment, durably. Nobody reads it any more. */
     void remove(int number) throws IOException {
-        files.remove(number).close();
-        Files.delete(SegmentFile.path(folder, number));
-        Files.deleteIfExists(SegmentIndex.path(folder, number));
-        NativeFile.syncDirectory(folder);
+        try (SegmentFile gone = files.remove(number)) {
+            if (HostSystem.HERE == HostSystem.WINDOWS) {
+                gone.file().close(); // There no open file is deleted.
+            }
+            Files.delete(SegmentFile.path(folder, number));
+            Files.deleteIfExists(SegmentIndex.path(folder, number));
+            NativeFile.syncDirectory(folder);
+            if (HostSystem.IS_LINUX) {
+                gone.file().truncate(0); // A worker that has ever read it has it open.
+            }
+        }
     }
 
     /** Bytes of all segments that hold no readable record. */

@@ -32,8 +32,16 @@ final class Writers {
 
     /** Waits until no writer of an earlier epoch is left. */
     synchronized void awaitEarlier() throws InterruptedException {
-        while (!writing.isEmpty() && writing.firstKey() < epoch) {
+        while (anyEarlier()) {
             wait();
         }
+    }
+
+    synchronized boolean anyEarlier() {
+        return !writing.isEmpty() && writing.firstKey() < epoch;
+    }
+
+    synchronized long epoch() {
+        return epoch;
     }
 }

@@ -39,7 +39,7 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
 
     /** The guest asked a device for a reset, on the vCPU's thread; as the following. */
     void reset() {
-        ended = "guest asked for a reset";
+        ended = MachineStatus.RESET;
     }
 
     /** The guest powered off. */

@@ -9,6 +9,9 @@ package dev.stardust.hypervisor.machine;
  * @param exits vCPU exits to user space so far
  */
 public record MachineStatus(Phase phase, String reason, long uptimeMs, long exits) {
+    /** Why a machine has ended whose guest wants to boot again. */
+    public static final String RESET = "guest asked for a reset";
+
     /** Where a machine is in its life. */
     public enum Phase {
         CREATED,

@@ -32,6 +32,9 @@ public final class ApiServer implements AutoCloseable {
     /** The word that the header with a file's name becomes. */
     public static final String FILE_NAME = "X-File-Name";
 
+    /** The header in which a client names its user, and the word that tells who asks. */
+    public static final String ASKER = "X-Stardust-User";
+
     private static final int ANSWER_TIMEOUT_S = 60;
     private static final long MOST_WAIT_MS = 30_000;
     private static final int MAX_BODY_BYTES = 4 << 20;
@@ -131,6 +134,8 @@ public final class ApiServer implements AutoCloseable {
         if (file != null) {
             words.put(FILE_NAME, List.of(URLDecoder.decode(file, StandardCharsets.UTF_8)));
         }
+        String user = ctx.header(ASKER);
+        words.put(ASKER, List.of((user != null && user.matches("[\\w.-]{1,40}") ? user + "@" : "") + ctx.ip()));
         if (takesPlain(ctx)) {
             words.put(PlainBytes.TYPE, List.of("true"));
         }

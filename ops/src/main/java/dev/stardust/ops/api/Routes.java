@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import java.util.function.Supplier;
 import dev.stardust.ops.resource.Operation;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -16,6 +17,7 @@ public final class Routes {
     }
 
     private final Map<Operation<?, ?>, Handler<?, ?>> handlers = new LinkedHashMap<>();
+ private Around around = new Around() {};
 
     /** Has an operation done by that. */
     public <Q, A> Routes on(Operation<Q, A> operation, Handler<Q, A> handler) {
@@ -34,10 +36,25 @@ public final class Routes {
     @SuppressWarnings("unchecked") // Its handler was given with it.
     public <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Call<Q> call) {
         Handler<Q, A> handler = (Handler<Q, A>) handlers.get(operation);
-        try {
-            return handler.handle(call);
-        } catch (RuntimeException e) {
-            return CompletableFuture.failedFuture(e);
+        return around.around(operation, call, () -> {
+            try {
+                return handler.handle(call);
+            } catch (RuntimeException e) {
+                return CompletableFuture.failedFuture(e);
+            }
+        });
+    }
+
+    /** Has all operations pass that. */
+    public void through(Around other) {
+        around = other;
+    }
+
+    /** What operations pass. */
+    public interface Around {
+        /** Does one by {@code work}, which does not throw. */
+        default <Q, A> CompletionStage<A> around(Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+            return work.get();
         }
     }
 }

@@ -173,7 +173,8 @@ public final class ApiClient {
             if (!token.isEmpty()) {
                 http.setRequestProperty("Authorization", "Bearer " + token);
             }
-            headers.forEach(http::setRequestProperty);
+            http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
+headers.forEach(http::setRequestProperty);
             if (body != null) {
                 http.setDoOutput(true);
                 http.setFixedLengthStreamingMode(body.length);

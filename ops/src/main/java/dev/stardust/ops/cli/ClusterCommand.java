@@ -11,7 +11,7 @@ import picocli.CommandLine.Parameters;
         name = "cluster",
         mixinStandardHelpOptions = true,
         description = "Makes a cluster, joins it, shows it.",
-        subcommands = {ClusterCommand.Init.class, ClusterCommand.Join.class, ClusterCommand.Status.class})
+        subcommands = {ClusterCommand.Init.class, ClusterCommand.Join.class, ClusterCommand.Status.class, UpkeepCommands.Settings.class})
 final class ClusterCommand {
     @Command(name = "init", mixinStandardHelpOptions = true, description = "Makes a new cluster of the node talked to.")
     static final class Init extends AskCommand<Made> {

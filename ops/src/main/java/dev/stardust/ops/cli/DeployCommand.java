@@ -33,17 +33,11 @@ final class DeployCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Option(
-            names = "--prune",
-            description = "stop the deployment's VMs that the file has no more; their disks are kept")
-    private boolean prune;
+    @Mixin
+    private FileOptions options;
 
-    @Option(
-            names = "--fresh-disk",
-            paramLabel = "VM",
-            split = ",",
-            description = "start this VM of the file with the disks of its images again; what it wrote is lost")
-    private List<String> freshDisks = List.of();
+    @Option(names = "--plan", paramLabel = "ID", description = "in place of a file: do just what 'stardust plan' has shown, or nothing")
+    private String planned;
 
     @Option(names = "--dry-run", description = "only show what would be done to each VM")
     private boolean dryRun;
@@ -53,7 +47,7 @@ final class DeployCommand implements Callable<Integer> {
             description = "return once the cluster has accepted it, while the VMs are being started")
     private boolean detach;
 
-    @Parameters(paramLabel = "FILE", description = "the file; - for standard input")
+    @Parameters(paramLabel = "FILE", arity = "0..1", description = "the file; - for standard input")
     private Path file;
 
     @Spec
@@ -61,9 +55,15 @@ final class DeployCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (planned == null ? file == null : file != null || dryRun || !options.query().isEmpty()) {
+            throw new CliException(CliException.USAGE, "deploy takes a FILE with its options, or --plan ID alone");
+        }
         ApiClient client = node.client();
+        if (planned != null) {
+            return follow(client, client.tree(Deployments.APPLY, null, "", planned));
+        }
         String text = SavedText.read(file);
-        Plan plan = ApiClient.read(upload(client, file, text, Deployments.PLAN, query()), Plan.class);
+        Plan plan = ApiClient.read(upload(client, file, text, Deployments.PLAN, options.query()), Plan.class);
         PrintWriter out = spec.commandLine().getOut();
         if (dryRun) {
             output.print(out, plan, o -> changes(plan).print(o));
@@ -72,8 +72,12 @@ final class DeployCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         plan.changes().forEach(change -> announce(err, change));
         err.flush();
-        // A detached one waits until the job tells what is done to each VM, or has failed.
-        JsonNode job = upload(client, file, text, Deployments.DEPLOY, query());
+        return follow(client, upload(client, file, text, Deployments.DEPLOY, options.query()));
+    }
+
+    /** A detached one waits until the job tells what is done to each VM, or has failed. */
+    private int follow(ApiClient client, JsonNode job) {
+        PrintWriter out = spec.commandLine().getOut();
         Plan result = ApiClient.read(
                 Jobs.await(
                         client,
@@ -86,16 +90,7 @@ final class DeployCommand implements Callable<Integer> {
         return 0;
     }
 
-    private String query() {
-        List<String> options = new ArrayList<>();
-        if (prune) {
-            options.add("prune=true");
-        }
-        freshDisks.forEach(vm -> options.add("fresh-disk=" + ApiClient.escape(vm)));
-        return String.join("&", options);
-    }
-
-    private static TextTable changes(Plan plan) {
+    static TextTable changes(Plan plan) {
         TextTable table = new TextTable("NAME", "CHANGE", "HOST", "WHAT");
         plan.changes().forEach(change -> table.row(change.vm(), change.change(), change.host(), what(change)));
         return table;

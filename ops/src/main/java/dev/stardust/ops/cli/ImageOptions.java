@@ -48,7 +48,7 @@ final class ImageOptions {
             description = {
                 "a volume that the command finds at /path and that stays when the VM goes, made if it is not there"
                         + " (repeatable);",
-                "with :ro it is only read, with :size=2GiB one that is made has that size (default 10GiB);",
+                "with :ro it is only read, with :replicated other hosts have what is flushed to it, with :size=2GiB one that is made has that size (default 10GiB);",
                 "or a folder of this machine, as /srv/data or ./data: both sides see at once what either writes"
             })
     private List<String> volumes = List.of();

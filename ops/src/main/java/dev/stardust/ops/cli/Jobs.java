@@ -40,6 +40,11 @@ public final class Jobs {
                 operation.answer());
     }
 
+    /** Asks for a long operation with that query, and waits for its result. */
+    static <Q, A> A result(ApiClient client, Operation<Q, A> operation, Q body, String query, String... words) {
+        return ApiClient.read(await(client, client.tree(operation, body, query, words), "", job -> {}), operation.answer());
+    }
+
     /** The same until {@code enough} says so of the job, if that is before its end. */
     static JsonNode await(
             ApiClient client, JsonNode started, String label, Consumer<JsonNode> onPoll, Predicate<JsonNode> enough) {

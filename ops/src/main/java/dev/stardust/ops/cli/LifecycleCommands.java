@@ -139,8 +139,8 @@ final class LifecycleCommands {
             if (RestStates.has(there.path("state").asText())) {
                 throw new CliException(CliException.CONFLICT, "VM " + vm + " does not run");
             }
-            if (signal.matches(AT_ONCE)
-                    && !(there.has("command") && there.path("ready").asBoolean())) {
+            // One whose command was killed would be restarted.
+            if (signal.matches(AT_ONCE) && (there.has("restart") || !(there.has("command") && there.path("ready").asBoolean()))) {
                 client.ask(Vms.STOP, null, vm);
             } else {
                 client.ask(Guests.SIGNAL, new Guests.Signal(signal), vm);

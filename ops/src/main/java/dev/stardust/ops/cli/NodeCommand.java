@@ -26,8 +26,9 @@ import picocli.CommandLine.Option;
             DrainCommand.class,
             HostCommands.Ready.class,
             HostCommands.Leave.class,
-            HostCommands.Remove.class
-        })
+            HostCommands.Remove.class,
+ UpkeepCommands.Label.class
+ })
 final class NodeCommand {
     @Command(
             name = "start",

@@ -71,8 +71,10 @@ final class VolumeMountOption {
             before = volume.put("readOnly", part.equals("ro"));
         } else if (part.startsWith(SIZE)) {
             before = volume.put("size", part.substring(SIZE.length()));
-        } else {
-            throw wrong("behind the path only ro, rw and size=2GiB may stand", text);
+        } else if (part.equals("replicated")) {
+ before = volume.put("durability", part);
+ } else {
+ throw wrong("behind the path only ro, rw, replicated and size=2GiB may stand", text);
         }
         if (before != null) {
             throw wrong("'" + part + "' is one too many", text);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.cluster.protocol.Causes;
@@ -31,11 +32,7 @@ final class CopyKeeper implements AutoCloseable {
     private final ChunkNode chunks;
     private final long bytesPerSecond;
     private final CopyTimes times = new CopyTimes();
-    private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread made = new Thread(task, "copies");
-        made.setDaemon(true);
-        return made;
-    });
+    private final ScheduledExecutorService thread = Daemons.one("copies");
 
     /** @param bytesPerSecond 0 if it is to copy nothing */
     CopyKeeper(String host, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.cluster.membership.HostAddress;
@@ -47,6 +48,11 @@ public record Departures(Member member) {
                             .toList());
         }
 
+        /** But for the volumes that any host can make again. */
+        Held withoutCopies(Picture picture) {
+            return new Held(vms, volumes.stream().filter(volume -> picture.find(Kind.REPLICAS, volume).isEmpty()).toList());
+        }
+
         void requireNone(String host, String remedy) {
             if (!vms.isEmpty() || !volumes.isEmpty()) {
                 throw new ClusterException(
@@ -59,19 +65,6 @@ public record Departures(Member member) {
                                 + ": " + remedy);
             }
         }
-    }
-
-    /** An older node would place VMs on a host that is drained, and restore no copies. */
-    public static void requireUpgraded(Picture picture) {
-        picture.living().stream()
-                .filter(host -> picture.find(Kind.COPIES, host).isEmpty())
-                .findFirst()
-                .ifPresent(host -> {
-                    throw new ClusterException(
-                            ErrorCode.REFUSED,
-                            "host " + picture.hostName(host)
-                                    + " runs an older Stardust, which cannot do that: upgrade it first");
-                });
     }
 
     /** Refuses the data folder of a host that has left. */
@@ -92,8 +85,8 @@ public record Departures(Member member) {
         }
         String host = picture.hostNamed(name);
         requireAway(picture, host);
-        requireUpgraded(picture);
-        Held lost = Held.on(picture, host);
+        picture.requireUpgraded();
+        Held lost = Held.on(picture, host).withoutCopies(picture);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "start its node again, or give them up by --force");
             if (picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, host)) {
@@ -117,6 +110,12 @@ public record Departures(Member member) {
                 .forEach(
                         vm -> done(member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo))));
         lost.volumes().forEach(volume -> write(List.of(Kind.VOLUMES.delete(volume))));
+        String heir = member.identity().hostId();
+        picture.volumes().forEach((volume, entry) -> {
+            if (entry.host().equals(host) && !lost.volumes().contains(volume)) {
+                write(List.of(Kind.VOLUMES.put(volume, new VolumeEntry(heir, entry.sizeMib(), entry.origin()))));
+            }
+        });
         write(forgetting(picture, host));
         return lost;
     }
@@ -195,7 +194,7 @@ public record Departures(Member member) {
 
     private static void requireDispensable(Picture picture, String self) {
         String name = picture.hostName(self);
-        requireUpgraded(picture);
+        picture.requireUpgraded();
         if (picture.hosts().size() == 1) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -226,7 +225,8 @@ public record Departures(Member member) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
         picture.find(Kind.HOSTS, host)
                 .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));
-        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES).forEach(kind -> ops.add(kind.delete(host)));
+        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED).forEach(kind -> ops.add(kind.delete(host)));
+        picture.all(Kind.LEFT_BEHIND).keySet().stream().filter(name -> name.startsWith(host + "/")).forEach(name -> ops.add(Kind.LEFT_BEHIND.delete(name)));
         picture.all(Kind.HOST_NAMES).forEach((name, holder) -> {
             if (holder.equals(host)) {
                 ops.add(Kind.HOST_NAMES.delete(name));

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LocalVmHost;
@@ -43,7 +44,7 @@ final class InventoryReader {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
                     return Inventory.plan(
-                            hostId, read.records(), machines, read.picture().placements(), specs);
+                            hostId, read.records(), machines, read.picture().placements(), specs, vm -> read.picture().find(Kind.LEFT_BEHIND, hostId + "/" + vm).isPresent());
                 }));
     }
 

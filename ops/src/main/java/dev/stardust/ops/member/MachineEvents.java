@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.disk.Outbox;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -23,6 +24,7 @@ final class MachineEvents implements WorkersListener {
     private final SharedDisks shared;
     private final DiskArrivals arrivals;
     private final FirstReads firstReads;
+ private volatile Runnable outbox = () -> {};
 
     /** Tells those of what readers of disks miss. */
     MachineEvents(SharedDisks shared, DiskArrivals arrivals, FirstReads firstReads) {
@@ -31,7 +33,11 @@ final class MachineEvents implements WorkersListener {
         this.firstReads = firstReads;
     }
 
-    void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMigrations) {
+    void onOutbox(Runnable look) {
+ outbox = look;
+ }
+
+void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMigrations) {
         host = newHost;
         migrations = newMigrations;
     }
@@ -70,7 +76,9 @@ final class MachineEvents implements WorkersListener {
         } else if (name.equals(MissedExtents.AWAITED)) {
             MissedExtents.pass(body, arrivals::want);
             MissedExtents.pass(body, firstReads::read);
-        } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {
+        } else if (name.equals(Outbox.EVENT)) {
+ outbox.run();
+ } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {
             to.tell(new Migrations.GuestPaused(body.path("vm").asText()));
         }
     }

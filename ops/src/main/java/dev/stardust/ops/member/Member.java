@@ -1,5 +1,8 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.scheduler.host.CatalogCare;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.vm.actor.Replicas;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -134,6 +137,7 @@ public final class Member implements AutoCloseable {
     private SerialLogs logs;
     private Consoles consoles;
     private GuestWork guests;
+    private Keepers keepers;
     private ClusterNode<NodeGuardian.Command> node;
 
     private Member(
@@ -180,6 +184,7 @@ public final class Member implements AutoCloseable {
                 opening(StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()));
         store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(temporary(settings));
+        catalog.holdBy(store);
         RingView ring = new RingView();
         opened.push(ring.follow(registry));
         opened.push(registry.watch("", this::noteLostLease));
@@ -211,9 +216,14 @@ public final class Member implements AutoCloseable {
         vmHost = new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking);
         saver = new ChunkBaseSaver(data, chunks, vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
+        Replicas replicas = opening(new Replicas(identity.hostId(), catalog, chunks, vmHost, saver, temporary(settings)));
+        machineEvents.onOutbox(replicas::look);
+        keepers = new Keepers(identity.hostId(), data, catalog, workers, HostSystem.IS_LINUX && launcher.startsProcesses());
+        vmHost.lookedAfterBy(new CatalogCare(identity.hostId(), catalog, keepers.fence(), keepers.events()), replicas);
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
         enter(self);
+        keepers.serve(registry, chunks, data);
         node = opening(ClusterNode.start(
                 self,
                 () -> directory.seedNodes(identity.hostId(), self),
@@ -222,6 +232,7 @@ public final class Member implements AutoCloseable {
                 () -> NodeGuardian.create(this)));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), catalog, chunks, (long) settings.copyMibs() << 20));
+ opening(keepers).begin(this);
     }
 
     /** Takes a second where there is a KVM, during which the other parts start. */
@@ -300,12 +311,12 @@ public final class Member implements AutoCloseable {
                 Runtime.getRuntime().availableProcessors(),
                 hypervisors.usable(),
                 hypervisors.kvm().linux(),
-                WireVersion.CURRENT,
-                true);
+                WireVersion.CURRENT, true, HostEntry.LEVEL);
         String bootId = UUID.randomUUID().toString();
         List<Op> enter = List.of(
                 Kind.HOSTS.put(identity.hostId(), entry),
                 Kind.STOPPED.delete(identity.hostId()),
+ Kind.FENCED.put(identity.hostId(), false),
                 Kind.COPIES.put(
                         identity.hostId(),
                         catalog.now().find(Kind.COPIES, identity.hostId()).orElse(CopyKeeper.NONE)),
@@ -325,16 +336,17 @@ public final class Member implements AutoCloseable {
                     : e;
         }
         lease = LeaseKeeper.start(
-                registry, identity.hostId(), bootId, LEASE_TTL_MS, System::nanoTime, new LeaseListener() {
+                registry, identity.hostId(), bootId, LEASE_TTL_MS, Fence::nowNs, new LeaseListener() {
                     @Override
                     public void confirmedUntil(long untilNs) {
-                        LOG.debug("lease confirmed");
+                        if (keepers.fence() != null) {
+ keepers.fence().confirmedUntil(untilNs);
+ }
                     }
 
                     @Override
                     public void lost() {
-                        // Every VM here is 'restart: never': its guest goes on, and this host asks for a new lease.
-                        LOG.warn("this host was taken for dead; its VMs run on");
+                        LOG.warn("this host was taken for dead; those of its VMs run on that no other host may start");
                     }
                 });
         opened.push(this::tellStopped);
@@ -420,7 +432,11 @@ public final class Member implements AutoCloseable {
         return store;
     }
 
-    MachineEvents machineEvents() {
+    public Keepers keepers() {
+ return keepers;
+ }
+
+MachineEvents machineEvents() {
         return machineEvents;
     }
 
@@ -495,7 +511,7 @@ public final class Member implements AutoCloseable {
     }
 
     Behavior<Scheduler.Command> schedulerBehavior() {
-        return Scheduler.create(catalog, hosts);
+        return Scheduler.create(catalog, hosts, keepers.events());
     }
 
     /** What to do with what is found on this host. */
@@ -505,13 +521,17 @@ public final class Member implements AutoCloseable {
 
     @Override
     public void close() {
+        closeAll(opened);
+        blocking.shutdown();
+    }
+
+    static void closeAll(Deque<AutoCloseable> opened) {
         while (!opened.isEmpty()) {
             try {
                 opened.pop().close();
             } catch (Exception e) {
                 LOG.warn("closing a part of the node", e);
-            }
-        }
-        blocking.shutdown();
+ }
+ }
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
@@ -60,6 +62,10 @@ final class NodeWireTypes {
                 .register("scheduler.decided", 1, Scheduler.Decided.class)
                 .register("scheduler.follow", 1, Scheduler.Follow.class)
                 .register("scheduler.progress", 1, Scheduler.Progress.class)
+                .register("events.read", 1, EventDesk.Read.class)
+                .register("events.page", 1, EventDesk.Page.class)
+                .register("collection.step", 1, HostCollection.Step.class)
+                .register("collection.answer", 1, HostCollection.Answer.class)
                 .register("migration.migrate", 1, Migrations.Migrate.class)
                 .register("migration.answer", 1, Migrations.Answer.class)
                 .register("migration.get-progress", 1, Migrations.GetProgress.class)

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import java.util.Optional;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -55,6 +56,7 @@ final class NodeService implements AutoCloseable {
                         Nodes.JOIN,
                         call -> join(Sponsor.at(new ApiClient(call.body().member(), token))));
         MemberRoutes.addTo(routes, settings, this::member);
+ MemberRoutes.witness(routes, () -> Optional.ofNullable(member));
     }
 
     /** All that it can be asked for. */

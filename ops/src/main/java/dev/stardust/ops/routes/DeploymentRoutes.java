@@ -1,5 +1,12 @@
 package dev.stardust.ops.routes;
 
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.vm.catalog.Kind;
+import java.util.Map;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.Rules;
+import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -37,6 +44,7 @@ import java.util.stream.Stream;
 /** Deployments: read, looked up, given to the scheduler on the registry's leader. */
 final class DeploymentRoutes {
     private static final String RUN_MEMORY = "128MiB";
+ private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
     private final Supplier<Member> node;
     private final VmRoutes vms;
@@ -50,33 +58,59 @@ final class DeploymentRoutes {
 
     void addTo(Routes routes) {
         routes.on(Deployments.VALIDATE, this::validate)
-                .on(Deployments.PLAN, this::plan)
-                .on(Deployments.DEPLOY, this::deploy)
+                .on(Deployments.PLAN, call -> plan(call, false))
+                .on(Deployments.KEEP_PLAN, call -> plan(call, true))
+                .on(Deployments.APPLY, call -> apply(call.word("plan"), call.job()))
+                .on(Deployments.DEPLOY, call -> deploy(call.body(), revision(call), null, call.job()))
                 .on(Vms.RUN, call -> run(call.body(), null, call.job()));
     }
 
     private CompletionStage<Valid> validate(Call<String> file) {
-        DeploymentSpec spec = parse(file);
-        return resolved(spec, spec.name(), "", null)
-                .thenApply(wanted -> new Valid(spec.vms().size()));
+        DeploymentSpec spec = parse(name(file), file.body(), Map.of());
+        return resolved(spec, spec.name(), "", null).thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
-    private CompletionStage<Plan> plan(Call<String> file) {
-        DeploymentSpec spec = parse(file);
-        return resolved(spec, spec.name(), "", null).thenApply(wanted -> {
-            DeploymentPlan plan = DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(file));
-            return describe(wanted.picture(), spec.name(), plan.changes());
+    private CompletionStage<Plan> plan(Call<String> file, boolean keeps) {
+        DeploymentSpec spec = parse(name(file), file.body(), Map.of());
+        Revision revision = revision(file);
+        return resolved(spec, spec.name(), "", null).thenCompose(wanted -> {
+            DeploymentPlan plan = DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null));
+            Plan told = describe(wanted.picture(), spec.name(), plan.changes());
+            if (!keeps) {
+                return CompletableFuture.completedStage(told);
+            }
+            wanted.picture().requireUpgraded();
+            revision.text(); // One that is too long is refused now.
+            String lease = "plan-" + plan.id();
+            return node.get().catalog().change("keeping a plan", picture -> new dev.stardust.cluster.registry.Change<>(
+                    List.of(),
+                    List.of(new Op.LeaseRenew(lease, PLAN_LIFE_MS), new Op.Put(Kind.PLANS.key(plan.id()), Kind.PLANS.write(revision), lease)),
+                    new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
         });
     }
 
-    private CompletionStage<Plan> deploy(Call<String> file) {
-        DeploymentSpec spec = parse(file);
-        return resolved(spec, spec.name(), "", null)
-                .thenCompose(wanted -> start(spec.name(), wanted, options(file), file.job()));
+    private CompletionStage<Plan> apply(String id, Job job) {
+        return node.get().catalog().current().thenCompose(picture -> {
+            Revision planned = picture.find(Kind.PLANS, id).orElseThrow(() -> new ClusterException(
+                    ErrorCode.NOT_FOUND, "there is no plan " + id + ", or its hour is over: make one by 'stardust plan FILE'"));
+            return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, job);
+        });
     }
 
-    private static DeployOptions options(Call<String> file) {
-        return new DeployOptions(file.is("prune"), new HashSet<>(file.all("fresh-disk")));
+    /** @param plan id of what alone may be done, or null */
+    CompletionStage<Plan> deploy(String text, Revision revision, String plan, Job job) {
+        DeploymentSpec spec = parse(revision.file(), text, revision.counts());
+        return resolved(spec, spec.name(), "", null).thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan), job));
+    }
+
+    private static Revision revision(Call<String> file) {
+        String name = name(file);
+        String last = name.substring(name.lastIndexOf('/') + 1);
+        return Revision.of(name, file.body(), Map.of(), "deploy of " + last, file.is("prune"), new HashSet<>(file.all("fresh-disk")));
+    }
+
+    private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan) {
+        return new DeployOptions(revision.prune(), revision.freshDisks(), false, spec.update(), revision, plan);
     }
 
     private static Plan describe(Picture picture, String deployment, List<VmChange> changes) {
@@ -112,6 +146,9 @@ final class DeploymentRoutes {
         ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
         file.putArray("vms").add(vm);
         DeploymentSpec spec = parseOne(file.toString());
+        if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
+            throw new ClusterException(ErrorCode.USAGE, "a VM is either removed or restarted when it ends: leave --rm or --restart out");
+        }
         return resolved(spec, "", host, moment)
                 .thenApply(wanted -> passes
                         ? new Resolved(
@@ -121,9 +158,9 @@ final class DeploymentRoutes {
                 .thenCompose(wanted -> start("", wanted, DeployOptions.CAREFUL, job));
     }
 
-    private static DeploymentSpec parse(Call<String> file) {
-        return parse(file.all(ApiServer.FILE_NAME).stream().findFirst().orElse("deployment.yaml"), file.body());
-    }
+    private static String name(Call<String> file) {
+ return file.all(ApiServer.FILE_NAME).stream().findFirst().orElse("deployment.yaml");
+ }
 
     /** What is wrong is told by the VM's fields alone: there is no file that anybody wrote. */
     private static DeploymentSpec parseOne(String text) {
@@ -138,9 +175,9 @@ final class DeploymentRoutes {
         }
     }
 
-    private static DeploymentSpec parse(String fileName, String text) {
-        try {
-            return DeploymentSpec.parse(fileName, text);
+    private static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
+ try {
+ return DeploymentSpec.parse(fileName, text, counts);
         } catch (SpecException e) {
             throw new ClusterException(ErrorCode.USAGE, e.getMessage());
         }

@@ -75,7 +75,7 @@ final class HostRoutes {
                 .catalog()
                 .change("draining " + name, picture -> {
                     String host = picture.hostNamed(name);
-                    Departures.requireUpgraded(picture);
+                    picture.requireUpgraded();
                     DrainEntry drain = seconds == null
                             ? picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null))
                             : new DrainEntry(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));

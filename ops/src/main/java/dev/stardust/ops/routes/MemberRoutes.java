@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import java.util.Optional;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -29,7 +30,16 @@ public final class MemberRoutes {
         new DiffRoutes(settings, node).addTo(routes);
         new VolumeContentRoutes(settings, uploads, node).addTo(routes);
         new BundleRoutes(settings, uploads, node, deployments).addTo(routes);
-        new MigrationRoutes(node).addTo(routes);
+        MigrationRoutes migrations = new MigrationRoutes(node);
+        migrations.addTo(routes);
+        new HistoryRoutes(node, vms, deployments).addTo(routes);
+        new UpkeepRoutes(node, vms, migrations).addTo(routes);
+        new EventRoutes(node).addTo(routes);
         new GuestRoutes(node).addTo(routes);
+    }
+
+    /** Has requests noted as events, and waited for by collections, while there is a member. */
+    public static void witness(Routes routes, Supplier<Optional<Member>> node) {
+        routes.through(new Witness(node));
     }
 }

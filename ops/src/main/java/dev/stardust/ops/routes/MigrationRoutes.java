@@ -42,10 +42,11 @@ final class MigrationRoutes {
     }
 
     void addTo(Routes routes) {
-        routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), call.job()));
-    }
+        routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, call.job()));
+ }
 
-    private CompletionStage<Migration> migrate(String vm, String toHost, Job job) {
+ /** @param why as {@link Move} takes it */
+ CompletionStage<Migration> migrate(String vm, String toHost, String why, Job job) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
             Placement place = picture.placed(vm);
@@ -57,7 +58,7 @@ final class MigrationRoutes {
             }
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
             return member.leader()
-                    .decide("booking room on " + toHost, replyTo -> new Move(attempt, replyTo))
+                    .decide("booking room on " + toHost, replyTo -> new Move(attempt, why, replyTo))
                     .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0));
         });
     }

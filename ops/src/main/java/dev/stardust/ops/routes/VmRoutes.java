@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.DeviceReport;
@@ -86,7 +87,7 @@ final class VmRoutes {
         return placement == null ? "" : placement.host();
     }
 
-    private CompletionStage<Details> get(String vm) {
+    CompletionStage<Details> get(String vm) {
         Member member = node.get();
         return member.catalog().shown().thenCompose(picture -> {
             String host = picture.placed(vm).host();
@@ -179,6 +180,8 @@ final class VmRoutes {
         VmView view = told == null ? null : told.get(name);
         Placement placement = picture.placements().get(name);
         boolean known = view != null;
+ Rules rules = picture.vms().get(name).ruled();
+ boolean restarts = rules.restart() != Rules.Restart.NEVER;
         return new Vm(
                 name,
                 known ? (view.sinceMs() == 0 ? 0 : System.currentTimeMillis() - view.sinceMs()) : null,
@@ -195,7 +198,7 @@ final class VmRoutes {
                 placement == null ? 0 : placement.epoch(),
                 picture.vms().get(name).spec().memoryMib(),
                 picture.vms().get(name).deployment(),
-                picture.vms().get(name).labels());
+                picture.vms().get(name).labels(), restarts ? rules.restartWords() : null, restarts && known ? view.restarts() : null);
     }
 
     /** Why a host says nothing of a VM. */
@@ -275,7 +278,7 @@ final class VmRoutes {
         return act(vm, HostActor.Verb.END).thenCompose(stopped -> act(vm, HostActor.Verb.START));
     }
 
-    private CompletionStage<Named> remove(String vm, boolean force) {
+    CompletionStage<Named> remove(String vm, boolean force) {
         return node.get()
                 .leader()
                 .decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo))

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.Update;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -9,10 +11,18 @@ import java.util.TreeSet;
  * @param prune whether VMs that its file has no more are stopped
  * @param freshDisks names of VMs that begin with the disks of their images again, whatever they wrote
  * @param back whether it is about a VM that goes back to a snapshot, of whatever deployment it is
+ * @param update how VMs are changed; null for all at once
+ * @param revision the file, for the deployment's history; or null
+ * @param plan the {@link DeploymentPlan#id} of what alone may be done, or null
  */
-public record DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {
-    /** Nothing is stopped and nothing is lost. */
+public record DeployOptions(boolean prune, Set<String> freshDisks, boolean back, Update update, Revision revision, String plan) {
+ /** Nothing is stopped and nothing is lost. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
+
+    /** Of no file in particular. */
+    public DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {
+        this(prune, freshDisks, back, null, null, null);
+    }
 
     /** Those of a file. */
     public DeployOptions(boolean prune, Set<String> freshDisks) {

@@ -1,5 +1,10 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.membership.Hosts;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -32,6 +37,7 @@ final class Deployment {
     private static final Duration START_TIMEOUT_EACH = Duration.ofSeconds(10);
 
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration WATCH_EVERY = Duration.ofMillis(300);
 
     private final Catalog catalog;
     private final HostDesk hosts;
@@ -46,7 +52,7 @@ final class Deployment {
         this.hosts = hosts;
         this.plan = plan;
         this.progress = progress;
-        this.steps = new DeploymentSteps(plan.steps());
+        this.steps = new DeploymentSteps(plan.steps(), plan.update());
         this.startTimeout = START_TIMEOUT
                 .plus(START_TIMEOUT_EACH.multipliedBy(plan.steps().size()))
                 .plusSeconds(plan.steps().stream()
@@ -75,8 +81,7 @@ final class Deployment {
             }
         }
         for (Order order : orders) {
-            carryOut(order)
-                    .whenComplete((reply, failure) -> answered(
+            gated(order).whenComplete((reply, failure) -> answered(
                             order,
                             failure == null
                                     ? reply
@@ -92,10 +97,40 @@ final class Deployment {
         go(steps.answered(order, reply));
     }
 
+    /** Under an update a VM that was started counts once it is well. */
+    private CompletionStage<VmReply> gated(Order order) {
+        Step step = order.step();
+        if (plan.update() == null || (order.verb() != DeploymentSteps.Verb.START && order.verb() != DeploymentSteps.Verb.RUN_AS)) {
+            return carryOut(order);
+        }
+        return look(step).thenCompose(before -> carryOut(order).thenCompose(reply -> look(step).thenCompose(after -> {
+            boolean untouched = step.change().kind() == VmChange.Kind.SAME && before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
+            return !reply.ok() || untouched
+                    ? CompletableFuture.completedStage(reply)
+                    : watch(step, new HealthGate(plan.update(), step.entry().spec(), nowMs()));
+        })));
+    }
+
+    private CompletionStage<VmReply> watch(Step step, HealthGate gate) {
+        return look(step).thenCompose(view -> gate.sees(view.orElse(null), nowMs())
+                .map(CompletableFuture::completedStage)
+                .orElseGet(() -> Hosts.later(WATCH_EVERY, () -> watch(step, gate))));
+    }
+
+    private CompletionStage<Optional<VmView>> look(Step step) {
+        return hosts.look(catalog.now().placements().getOrDefault(step.vm(), step.place()).host(), step.vm());
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+
     private CompletionStage<VmReply> carryOut(Order order) {
         Step step = order.step();
         return switch (order.verb()) {
             case START -> start(step);
+            case BACK -> catalog.change("taking a change back", step::takeBack)
+                    .thenCompose(back -> where(step, place -> runAs(step, step.before(), false, place)));
             case REMOVE -> act(step.vm(), step.place(), HostActor.Verb.REMOVE);
             case STOP ->
                 where(step, place -> act(step.vm(), place, HostActor.Verb.END))
@@ -121,12 +156,12 @@ final class Deployment {
     }
 
     private CompletionStage<VmReply> runAs(Step step, Placement place) {
-        return hosts.tell(
-                place.host(),
-                step.vm(),
-                startTimeout,
-                told -> new HostActor.RunAs(
-                        step.vm(), step.entry().spec(), step.change().freshDisk(), told));
+        return runAs(step, step.entry(), step.change().freshDisk(), place);
+    }
+
+    private CompletionStage<VmReply> runAs(Step step, VmEntry entry, boolean freshDisks, Placement place) {
+        boolean anew = step.change().differences().contains(DeploymentPlan.RESTART);
+        return hosts.tell(place.host(), step.vm(), startTimeout, told -> new HostActor.RunAs(step.vm(), entry.spec(), freshDisks, anew, told));
     }
 
     private CompletionStage<VmReply> act(String vm, Placement place, HostActor.Verb verb) {

@@ -1,5 +1,14 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.Arrays;
+import java.util.Comparator;
+import dev.stardust.scheduler.placement.ImageHosts;
+import dev.stardust.vm.catalog.Json;
+import java.util.Objects;
+import java.util.Optional;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.vm.spec.Update;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -32,7 +41,13 @@ public final class DeploymentPlan {
     /** The wire version from which on a host makes something else of a VM that it has. */
     private static final int CHANGES_VMS = 2;
 
-    private static final String DEPLOYMENTS = "deployments/";
+    /** So many files of a deployment are kept. */
+    private static final int REVISIONS = 10;
+
+    private static final int ID_DIGITS = 12;
+
+    /** The word for a change of whether a VM fails over, which takes another kind of worker. */
+    static final String RESTART = "restart";
 
     /**
      * What becomes of one VM.
@@ -53,10 +68,14 @@ public final class DeploymentPlan {
         /** Writes down what it was before, if it is still where it was. */
         Change<Boolean> takeBack(Picture now) {
             boolean there = place.equals(now.placements().get(vm()));
-            return new Change<>(
-                    List.of(now.unchanged(Kind.PLACEMENTS, vm())),
-                    there ? List.of(Kind.VMS.put(vm(), before)) : List.of(),
-                    there);
+            return new Change<>(List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(before) : List.of(), there);
+        }
+
+        /** A guard holds only for the worker that it was written for. */
+        private List<Op> writing(VmEntry next) {
+            return before != null && before.failsOver() != entry.failsOver()
+                    ? List.of(Kind.VMS.put(vm(), next), Kind.GUARDS.delete(vm()))
+                    : List.of(Kind.VMS.put(vm(), next));
         }
     }
 
@@ -86,7 +105,45 @@ public final class DeploymentPlan {
         List<Step> unplaced = plan.volumes.vms().stream().map(plan::step).toList();
         plan.place(unplaced);
         plan.addGone();
+        plan.requireQuota();
+        if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::isLookedAfter)) {
+            picture.requireUpgraded();
+        }
+        if (options.plan() != null && !options.plan().equals(plan.id())) {
+            throw new ClusterException(ErrorCode.CONFLICT, "the cluster has changed since plan " + options.plan() + " was made: plan again");
+        }
         return plan;
+    }
+
+    private static boolean isLookedAfter(VmEntry vm) {
+        return vm.rules() != null || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
+    }
+
+    /** One that is over its quota already may stay so, and shrink. */
+    private void requireQuota() {
+        picture.find(Kind.QUOTAS, deployment).ifPresent(quota -> {
+            List<VmEntry> had = steps.stream().map(Step::before).filter(Objects::nonNull).toList();
+            long mib = memoryMib(steps.stream().map(Step::entry).toList());
+            if ((quota.vms() > 0 && steps.size() > Math.max(quota.vms(), had.size())) || (quota.memoryMib() > 0 && mib > Math.max(quota.memoryMib(), memoryMib(had)))) {
+                throw new ClusterException(ErrorCode.REFUSED, "deployment " + deployment + " would have " + steps.size() + " VMs with " + mib
+                        + " MiB, those at rest included, which is over its quota: see 'stardust deployment quota " + deployment + "'");
+            }
+        });
+    }
+
+    private static long memoryMib(List<VmEntry> vms) {
+        return vms.stream().mapToLong(vm -> vm.spec().memoryMib()).sum();
+    }
+
+    /** Names what is done: the same for plans that do the same to the same VMs. */
+    public String id() {
+        String told = steps.stream().map(step -> Json.write(List.of(step.change(), step.entry().spec(), step.entry().ruled()))).collect(Collectors.joining());
+        return Sha256.of(deployment + told).substring(0, ID_DIGITS);
+    }
+
+    /** How its VMs are changed; null for all at once. */
+    Update update() {
+        return options.update();
     }
 
     private void requireKnown(Set<String> freshDisks) {
@@ -118,14 +175,16 @@ public final class DeploymentPlan {
                             + ": remove it by 'stardust rm " + name + "' or choose another name");
         }
         requireItsFolders(wanted, before, place);
-        if (options.freshDisks().contains(name)) {
+        boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
+        // What went back to a snapshot has other disks than its image's, and keeps them.
+        boolean renewed = options.update() != null && options.update().freshDisks() && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
+        if (renewed || options.freshDisks().contains(name)) {
             VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
             requireOwnVolumes(fresh, before);
             return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
         }
-        boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
-            return same(before, before.labelled(wanted.labels()).scheduled(wanted.snapshots()), place, older);
+            return same(before, before.labelled(wanted.labels()).scheduled(wanted.snapshots()).under(wanted.rules()), place, older);
         }
         if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
             throw new ClusterException(
@@ -197,7 +256,10 @@ public final class DeploymentPlan {
         }
     }
 
-    private static Step same(VmEntry before, VmEntry entry, Placement place, boolean older) {
+    private Step same(VmEntry before, VmEntry entry, Placement place, boolean older) {
+        if (before.failsOver() != entry.failsOver()) {
+            return changed(before, entry, place, List.of(RESTART), false, older);
+        }
         VmChange none = new VmChange(entry.spec().name(), place.host(), VmChange.Kind.SAME, List.of(), false, older);
         return new Step(none, entry, before, place);
     }
@@ -240,8 +302,12 @@ public final class DeploymentPlan {
     /** VMs that are restarted stay where they are, and grow first; new ones go where there is room left. */
     private void place(List<Step> unplaced) {
         List<Demand> demands = new ArrayList<>();
+        ImageHosts holders = new ImageHosts(picture);
         for (VmChange.Kind kind : List.of(VmChange.Kind.RESTART, VmChange.Kind.NEW)) {
-            unplaced.stream().filter(step -> step.change().kind() == kind).forEach(step -> demands.add(demand(step)));
+            unplaced.stream()
+                    .filter(step -> step.change().kind() == kind)
+                    .sorted(Comparator.comparing(step -> step.entry().ruled().with() != null))
+                    .forEach(step -> demands.add(demand(step, holders)));
         }
         List<Decision> decisions = Placer.place(HostView.of(picture), demands);
         String refusals = decisions.stream()
@@ -266,15 +332,19 @@ public final class DeploymentPlan {
                 VmChange.of(step.vm(), host, VmChange.Kind.NEW), step.entry(), null, new Placement(host, FIRST_EPOCH));
     }
 
-    private Demand demand(Step step) {
+    private Demand demand(Step step, ImageHosts holders) {
         VmEntry vm = step.entry();
+        Set<String> itsVolumes = vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet());
+        if (step.before() == null) {
+            return Demand.of(picture, vm, vm.spec().needs()).bound(vm.host(), itsVolumes).liking(holders.of(vm));
+        }
         return new Demand(
                 step.vm(),
-                host -> picture.costMib(vm, host) - (step.before() == null ? 0 : picture.costMib(step.before(), host)),
-                step.place() == null ? vm.host() : picture.hostName(step.place().host()),
+                host -> picture.costMib(vm, host) - picture.costMib(step.before(), host),
+                picture.hostName(step.place().host()),
                 vm.spec().needs(),
-                vm.group(),
-                vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet()));
+                vm.group().equals(step.before().group()) ? "" : vm.group(),
+                itsVolumes);
     }
 
     private void addGone() {
@@ -311,7 +381,7 @@ public final class DeploymentPlan {
             } else {
                 continue;
             }
-            then.add(Kind.VMS.put(step.vm(), step.entry()));
+            then.addAll(step.writing(step.entry()));
         }
         // A volume that is made stays, also when the VMs are taken back.
         volumes.used(i -> steps.get(i).place().host()).forEach((name, volume) -> {
@@ -319,10 +389,24 @@ public final class DeploymentPlan {
             then.add(Kind.VOLUMES.put(name, volume));
         });
         if (!deployment.isEmpty()) {
-            then.add(new Op.Put(
-                    DEPLOYMENTS + deployment, "{\"vms\":" + volumes.vms().size() + "}"));
+            then.add(Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
         }
+        revision().ifPresent(number -> {
+            then.add(Kind.REVISIONS.put(Revision.name(deployment, number), options.revision()));
+            Revision.all(picture, deployment).headMap(number - REVISIONS, true).keySet().forEach(old -> then.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
+        });
         return new Change<>(when, then, this);
+    }
+
+    /** The number that its file gets; none if that is the last one again. */
+    private Optional<Integer> revision() {
+        Revision file = options.revision();
+        if (file == null) {
+            return Optional.empty();
+        }
+        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
+        boolean again = last != null && Arrays.equals(last.getValue().packed(), file.packed()) && last.getValue().counts().equals(file.counts());
+        return again ? Optional.empty() : Optional.of(last == null ? 1 : last.getKey() + 1);
     }
 
     /** What takes the new VMs back, after one of them could not be started. */
@@ -332,11 +416,13 @@ public final class DeploymentPlan {
             if (step.before() == null) {
                 gone.add(Kind.VMS.delete(step.vm()));
                 gone.add(Kind.PLACEMENTS.delete(step.vm()));
+ gone.add(Kind.GUARDS.delete(step.vm()));
             }
         }
         if (!deployment.isEmpty() && steps.stream().allMatch(step -> step.before() == null)) {
-            gone.add(new Op.Delete(DEPLOYMENTS + deployment));
-        }
+            gone.add(Kind.DEPLOYMENTS.delete(deployment));
+ }
+ revision().ifPresent(number -> gone.add(Kind.REVISIONS.delete(Revision.name(deployment, number))));
         return new Change<>(List.of(), gone, this);
     }
 

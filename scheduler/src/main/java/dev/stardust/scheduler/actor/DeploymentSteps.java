@@ -1,5 +1,8 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.ArrayDeque;
+import java.util.Deque;
+import dev.stardust.vm.spec.Update;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
 import java.util.ArrayList;
@@ -11,7 +14,7 @@ import java.util.Set;
 /**
  * What is done when for a deployment that the registry has: a plain state machine. New VMs are started first, side by
  * side. If one cannot be, all new ones are removed again, and what was there has not been touched. Then come the VMs that
- * were there.
+ * were there: all at once, or by an {@link Update} a few at a time, and back again if one fails.
  */
 final class DeploymentSteps {
     /** Failures that are told, and how much of each: all of it has to fit a message. */
@@ -28,8 +31,10 @@ final class DeploymentSteps {
         /** Let a VM run as its spec says, whatever it does now. */
         RUN_AS,
         /** Let a VM end in good order. */
-        STOP
-    }
+ STOP,
+ /** Let a VM run as it did before. */
+ BACK
+ }
 
     /** Something that a host is told. */
     record Order(Verb verb, DeploymentPlan.Step step) {}
@@ -38,7 +43,10 @@ final class DeploymentSteps {
         STARTING,
         REMOVING,
         CHANGING,
-        /** The registry is to forget the new VMs. */
+ /** VMs that the file has no more are stopped once the others are well. */
+ STOPPING,
+ GOING_BACK,
+ /** The registry is to forget the new VMs. */
         UNDOING,
         ENDED
     }
@@ -46,12 +54,21 @@ final class DeploymentSteps {
     private final List<DeploymentPlan.Step> steps;
     private final Set<Order> pending = new HashSet<>();
     private final List<VmReply> failures = new ArrayList<>();
+    private final Deque<Order> waiting = new ArrayDeque<>();
+    private final List<DeploymentPlan.Step> changed = new ArrayList<>();
+    private final Update update;
     private Phase phase = Phase.STARTING;
     private String kept = "";
     private int done;
 
     DeploymentSteps(List<DeploymentPlan.Step> steps) {
+        this(steps, null);
+    }
+
+    /** @param update null for all at once */
+    DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
         this.steps = List.copyOf(steps);
+        this.update = update;
     }
 
     /** The first orders. */
@@ -64,40 +81,62 @@ final class DeploymentSteps {
         if (!pending.remove(order)) {
             return List.of();
         }
-        if (phase != Phase.REMOVING) {
-            if (reply.ok()) {
-                done++;
-            } else {
-                failures.add(reply);
-            }
+        if (phase != Phase.REMOVING && !reply.ok()) {
+            failures.add(reply);
+            waiting.clear();
+        } else if (phase != Phase.REMOVING && phase != Phase.GOING_BACK) {
+            done++;
         }
-        return pending.isEmpty() ? next() : List.of();
+        return pending.isEmpty() && waiting.isEmpty() ? next() : release();
     }
 
     private List<Order> next() {
+        boolean halted = update != null && !failures.isEmpty();
         phase = switch (phase) {
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : Phase.REMOVING;
+            case CHANGING -> !halted ? Phase.STOPPING : update.rollback() ? Phase.GOING_BACK : Phase.ENDED;
+            case GOING_BACK -> Phase.REMOVING;
             case REMOVING -> Phase.UNDOING;
-            case CHANGING, UNDOING, ENDED -> Phase.ENDED;
+            case STOPPING, UNDOING, ENDED -> Phase.ENDED;
         };
+        if (halted && phase == Phase.ENDED && !update.rollback()) {
+            kept = "\nthe update is halted: VMs that it has not reached run as they did";
+        }
         return switch (phase) {
             case REMOVING -> order(Map.of(VmChange.Kind.NEW, Verb.REMOVE));
-            case CHANGING ->
-                order(Map.of(
-                        VmChange.Kind.SAME, Verb.RUN_AS,
-                        VmChange.Kind.RESTART, Verb.RUN_AS,
-                        VmChange.Kind.STOP, Verb.STOP));
+            case CHANGING -> order(update == null
+                    ? Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS, VmChange.Kind.STOP, Verb.STOP)
+                    : Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS));
+            case STOPPING -> order(update == null ? Map.of() : Map.of(VmChange.Kind.STOP, Verb.STOP));
+            case GOING_BACK -> order(changed.stream().map(step -> new Order(Verb.BACK, step)).toList());
             case STARTING, UNDOING, ENDED -> List.of();
         };
     }
 
     private List<Order> order(Map<VmChange.Kind, Verb> verbs) {
-        List<Order> orders = steps.stream()
+        return order(steps.stream()
                 .filter(step -> verbs.containsKey(step.change().kind()))
                 .map(step -> new Order(verbs.get(step.change().kind()), step))
-                .toList();
-        pending.addAll(orders);
-        return orders.isEmpty() ? next() : orders;
+                .toList());
+    }
+
+    private List<Order> order(List<Order> orders) {
+        waiting.addAll(orders);
+        return orders.isEmpty() ? next() : release();
+    }
+
+    private List<Order> release() {
+        int most = update != null && phase == Phase.CHANGING ? update.maxUnavailable() : Integer.MAX_VALUE;
+        List<Order> orders = new ArrayList<>();
+        while (!waiting.isEmpty() && pending.size() < most) {
+            Order order = waiting.remove();
+            pending.add(order);
+            orders.add(order);
+            if (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART) {
+                changed.add(order.step());
+            }
+        }
+        return orders;
     }
 
     /** Whether the registry is to forget the new VMs now. */
@@ -112,6 +151,9 @@ final class DeploymentSteps {
     }
 
     private String keptWords() {
+        if (!changed.isEmpty()) {
+            return "\nthe update was rolled back: " + changed.size() + " changed VMs were started as they were before";
+        }
         return steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)
                 ? "\nno VM was kept"
                 : "\nno new VM was kept, and those that were there are as they were";

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.function.BiConsumer;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
@@ -28,12 +29,12 @@ final class Drains {
 
     private final Catalog catalog;
     private final HostDesk hosts;
-    private final Consumer<Attempt> move;
+    private final BiConsumer<Attempt, String> move;
 
     /** When each VM was last told to leave that place: one that fails lets the others go first. */
     private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
 
-    Drains(Catalog catalog, HostDesk hosts, Consumer<Attempt> move) {
+    Drains(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move) {
         this.catalog = catalog;
         this.hosts = hosts;
         this.move = move;
@@ -74,7 +75,7 @@ final class Drains {
         for (Step step : next) {
             Placement from = picture.placed(step.vm());
             triedMs.put(Map.entry(step.vm(), from), nowMs);
-            move.accept(new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch()));
+            move.accept(new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch()), "since " + picture.hostName(host) + " is drained");
         }
     }
 }

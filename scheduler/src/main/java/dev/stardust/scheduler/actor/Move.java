@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -28,12 +30,18 @@ import org.apache.pekko.actor.typed.ActorRef;
  * ask how far that is.
  *
  * @param attempt what to know the migration by
+ * @param why words that follow "it was moved"; null if somebody asked for just that
  */
-public record Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
+public record Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
     /** What a migration may take to be written down; a booking whose migration never is ends by itself. */
     private static final long BOOKED_MS = 60_000;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
+
+    /** One that somebody asked for. */
+    public Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) {
+        this(attempt, null, replyTo);
+    }
 
     @Override
     public WishPlan plan(Picture picture) {
@@ -53,11 +61,9 @@ public record Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) impleme
             throw new ClusterException(
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
-        if (target.closed().isPresent()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "host " + target.name() + " " + target.closed().orElseThrow() + ": choose another");
-        }
+        target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
+            throw new ClusterException(ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
+        });
         int needMib = picture.costMib(vm, target.id());
         if (target.freeMib() < needMib) {
             throw new ClusterException(
@@ -69,7 +75,8 @@ public record Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) impleme
         MoveEntry booking = new MoveEntry(attempt.id(), attempt.target(), null);
         List<Op> book = List.of(
                 new Op.LeaseRenew(lease, BOOKED_MS),
-                new Op.Put(Kind.BOOKINGS.key(name), Kind.BOOKINGS.write(booking), lease));
+                new Op.Put(Kind.BOOKINGS.key(name), Kind.BOOKINGS.write(booking), lease),
+                Kind.ARRIVALS.put(name, new ArrivalEntry(attempt.epoch() + 1, "it was moved from " + picture.hostName(attempt.source()) + ", " + (why == null ? "as somebody asked" : why))));
         return new WishPlan(
                 Set.of(name),
                 List.of(),

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.registry.Op;
+import java.util.stream.Stream;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
@@ -111,12 +113,12 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
             }
             return new Change<>(
                     List.of(picture.unchanged(Kind.PLACEMENTS, vm)),
-                    List.of(
-                            Kind.VMS.delete(vm),
-                            Kind.PLACEMENTS.delete(vm),
-                            Kind.MIGRATIONS.delete(vm),
-                            Kind.BOOKINGS.delete(vm)),
-                    null);
+                    forgetting(vm), null);
         });
+    }
+
+    /** Deletes all that the registry has of a VM. */
+    static List<Op> forgetting(String vm) {
+        return Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.MIGRATIONS, Kind.BOOKINGS, Kind.GUARDS, Kind.ARRIVALS).map(kind -> kind.delete(vm)).toList();
     }
 }

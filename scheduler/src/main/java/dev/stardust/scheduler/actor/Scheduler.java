@@ -1,5 +1,10 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.migration.core.Attempt;
+import java.util.function.BiConsumer;
+import java.util.Deque;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -42,6 +47,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
     private static final Duration DRAIN_EVERY = Duration.ofSeconds(1);
+ private static final Duration WATCH_EVERY = Duration.ofMillis(250);
     private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
     /** Wishes of which it is known what became of them. */
@@ -109,13 +115,22 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Drain() implements Command {}
 
+    private record Watch() implements Command {}
+
     private record Due(Follow follow) implements Command {}
 
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
     private final Drains drains;
-    private final Queue<Wish> queue = new ArrayDeque<>();
+    private final Rebalancer rebalancer;
+    private final HostNews news;
+    private final EventLog events;
+
+    /** The last picture by which no VM had to be given to another host. */
+    private Picture watched;
+
+    private final Deque<Wish> queue = new ArrayDeque<>();
     private final Map<String, Progress> known = new LinkedHashMap<>();
 
     /** The VMs of each wish that is being seen through. */
@@ -129,22 +144,32 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** VMs that were over when it was last looked at them, and are to go. */
     private Set<PassingVms.Ended> over = Set.of();
 
-    private Scheduler(ActorContext<Command> context, Catalog catalog, Hosts hosts) {
-        super(context);
+    private Scheduler(ActorContext<Command> context, Catalog catalog, Hosts hosts, EventLog events) {
+ super(context);
+ this.events = events;
+ news = new HostNews(events);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
-        drains = new Drains(catalog, this.hosts, attempt -> self.tell(new Move(attempt, nobody)));
+        BiConsumer<Attempt, String> move = (attempt, why) -> self.tell(new Move(attempt, why, nobody));
+        drains = new Drains(catalog, this.hosts, move);
+        rebalancer = new Rebalancer(catalog, this.hosts, move);
     }
 
     /** A scheduler. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts) {
+        return create(catalog, hosts, EventLog.inMemory());
+    }
+
+    /** One that notes what it decides unasked. */
+    public static Behavior<Command> create(Catalog catalog, Hosts hosts, EventLog events) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(new Tidy(), TIDY_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
-            return new Scheduler(context, catalog, hosts);
+            timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
+ return new Scheduler(context, catalog, hosts, events);
         }));
     }
 
@@ -159,6 +184,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Due.class, this::onDue)
                 .onMessage(Tidy.class, this::onTidy)
                 .onMessage(Drain.class, this::onDrain)
+.onMessage(Watch.class, this::onWatch)
                 .onMessage(Ended.class, this::onEnded)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
@@ -203,7 +229,29 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Behavior<Command> onDrain(Drain m) {
         if (catalog.leaderTerm().isPresent()) {
             drains.tick();
+            rebalancer.tick();
         }
+        return this;
+    }
+
+    /** A failover goes before all that waits. */
+    @SuppressWarnings("ReferenceEquality") // Each change makes another picture.
+    private Behavior<Command> onWatch(Watch m) {
+        Picture picture = catalog.now();
+        OptionalLong term = catalog.leaderTerm();
+        try {
+            news.tick(picture, term.isPresent());
+            if (term.isEmpty() || picture == watched || queue.peek() instanceof Failover) {
+                return this;
+            }
+            if (Failover.isDue(picture)) {
+                queue.addFirst(new Failover(term.getAsLong(), events, getContext().getSystem().ignoreRef()));
+                return decideNext();
+            }
+        } catch (ClusterException e) {
+            getContext().getLog().debug("dead hosts are not looked after", e);
+        }
+        watched = picture;
         return this;
     }
 
@@ -243,6 +291,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             return decideNext();
         }
         ActorRef<Command> self = getContext().getSelf();
+        if (m.wish() instanceof Move move && move.why() != null) {
+            events.add("vm", move.attempt().vm(), "moves to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
+        }
         busy.put(m.id(), m.plan().vms());
         note(m.id(), Progress.soFar(0, m.plan().changes().size()));
         CompletionStage<Void> work = CompletableFuture.completedFuture(m.plan().work())

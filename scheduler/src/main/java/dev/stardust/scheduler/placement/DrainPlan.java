@@ -60,8 +60,7 @@ public final class DrainPlan {
                         .ifPresentOrElse(steps::add, () -> demands.add(demand(picture, views.get(vm))));
             }
         });
-        // The largest first: small ones fit into what is left.
-        demands.sort(Comparator.comparingInt(demand -> -demand.mibOn().applyAsInt(host)));
+        demands.sort(Demand.inTurn(host));
         for (Decision decision : Placer.place(HostView.of(picture), demands)) {
             if (decision instanceof Decision.Placed placed) {
                 steps.add(new Step(placed.demand().vm(), Fate.QUEUED, placed.hostId(), ""));
@@ -96,13 +95,6 @@ public final class DrainPlan {
     }
 
     private static Demand demand(Picture picture, VmView view) {
-        VmEntry vm = picture.vms().get(view.name());
-        return new Demand(
-                view.name(),
-                host -> picture.costMib(vm, host),
-                "",
-                view.hypervisor().split("/", 2)[0],
-                vm.group(),
-                Set.of());
+        return Demand.of(picture, picture.vms().get(view.name()), view.hypervisor().split("/", 2)[0]);
     }
 }

@@ -2,15 +2,39 @@ package dev.stardust.scheduler.placement;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-
 /** Filters hosts, scores those that are left, takes the best. Pure: the same input gives the same places. */
 public final class Placer {
-    private Placer() {}
+    /** Hosts are looked at from the emptiest on, until so many were found against which nothing speaks. */
+    private static final int ENOUGH = 32;
+
+    private final Map<String, HostView> byId = new HashMap<>();
+    private final Map<String, String> idOfName = new HashMap<>();
+    private final Map<String, String> hostOfVolume = new HashMap<>();
+    private final Map<String, String> hostOfVm = new HashMap<>();
+    private final NavigableSet<HostView> open = new TreeSet<>(
+            Comparator.comparingDouble(HostView::load).thenComparingInt(HostView::vms).thenComparing(HostView::id));
+
+    /** One for these hosts. */
+    public Placer(List<HostView> hosts) {
+        for (HostView host : hosts) {
+            byId.put(host.id(), host);
+            idOfName.put(host.name(), host.id());
+            host.volumes().forEach(volume -> hostOfVolume.put(volume, host.id()));
+            if (host.closed().isEmpty()) {
+                open.add(host);
+            }
+        }
+    }
 
     /**
      * Places VMs one after the other; each sees what the ones before it took. A refused VM takes nothing.
@@ -18,74 +42,72 @@ public final class Placer {
      * @return a decision for each demand, in order
      */
     public static List<Decision> place(List<HostView> hosts, List<Demand> demands) {
-        List<HostView> now = new ArrayList<>(hosts);
+        Placer placer = new Placer(hosts);
         List<Decision> decisions = new ArrayList<>();
-        for (Demand demand : demands) {
-            Decision decision = place(now, demand);
-            if (decision instanceof Decision.Placed placed) {
-                now.replaceAll(h -> h.id().equals(placed.hostId()) ? h.with(demand) : h);
-            }
-            decisions.add(decision);
-        }
+        demands.forEach(demand -> decisions.add(placer.place(demand)));
         return decisions;
     }
 
-    private static Decision place(List<HostView> hosts, Demand demand) {
-        Map<String, String> reasons = new TreeMap<>();
-        List<HostView> fitting = new ArrayList<>();
-        for (HostView host : hosts) {
-            Optional<String> obstacle = elsewhere(hosts, host, demand).or(() -> obstacle(host, demand));
-            obstacle.ifPresentOrElse(why -> reasons.put(host.name(), why), () -> fitting.add(host));
-        }
-        Comparator<HostView> byGroup = Comparator.comparingInt(h -> h.groups().getOrDefault(demand.group(), 0));
-        return fitting.stream()
-                .min((demand.group().isEmpty() ? Comparator.<HostView>comparingInt(h -> 0) : byGroup)
-                        .thenComparing(Comparator.comparingDouble(h -> -freeShareAfter(h, demand)))
+    /** Places one more. */
+    public Decision place(Demand asked) {
+        String beside = hostOfVm.get(asked.rules().with());
+        Demand demand = beside == null ? asked : asked.liking(Map.of(beside, Demand.BESIDE));
+        HostView best = fitting(demand).stream()
+                .min(Comparator.<HostView>comparingInt(host -> host.members(demand.group()))
+                        .thenComparingInt(host -> host.lacks(demand.rules().prefer()))
+                        .thenComparingDouble(host -> -freeShareAfter(host, demand))
                         .thenComparingInt(HostView::vms)
                         .thenComparing(HostView::id))
-                .<Decision>map(h -> new Decision.Placed(demand, h.id()))
-                .orElseGet(() -> new Decision.Refused(demand, reasons));
+                .orElse(null);
+        if (best == null) {
+            Map<String, String> reasons = new TreeMap<>();
+            byId.values().forEach(host -> obstacle(host, demand).ifPresent(why -> reasons.put(host.name(), why)));
+            return new Decision.Refused(asked, reasons);
+        }
+        HostView after = best.with(demand);
+        open.remove(best);
+        open.add(after);
+        byId.put(after.id(), after);
+        demand.volumes().forEach(volume -> hostOfVolume.put(volume, after.id()));
+        hostOfVm.put(demand.vm(), after.id());
+        return new Decision.Placed(asked, best.id());
     }
 
-    /** Which volume of the VM is on another host, empty when none is. */
-    private static Optional<String> elsewhere(List<HostView> hosts, HostView host, Demand demand) {
-        for (HostView other : hosts) {
-            for (String volume : new TreeSet<>(demand.volumes())) {
-                if (!other.id().equals(host.id()) && other.volumes().contains(volume)) {
-                    return Optional.of("has not the volume " + volume + ", which is on " + other.name());
-                }
+    private List<HostView> fitting(Demand demand) {
+        String only = demand.host().isEmpty()
+                ? demand.volumes().stream().map(hostOfVolume::get).filter(Objects::nonNull).findFirst().orElse(null)
+                : idOfName.getOrDefault(demand.host(), "");
+        List<HostView> fitting = new ArrayList<>();
+        for (String id : only == null ? demand.liking().keySet() : Set.of(only)) {
+            if (byId.containsKey(id) && obstacle(byId.get(id), demand).isEmpty()) {
+                fitting.add(byId.get(id));
             }
         }
-        return Optional.empty();
+        int flawless = only == null ? 0 : ENOUGH;
+        for (Iterator<HostView> each = open.iterator(); flawless < ENOUGH && each.hasNext(); ) {
+            HostView host = each.next();
+            if (host.obstacle(demand).isEmpty()) {
+                fitting.add(host);
+                flawless += host.members(demand.group()) + host.lacks(demand.rules().prefer()) == 0 ? 1 : 0;
+            }
+        }
+        return fitting;
     }
 
     /** Why a host cannot take the VM, empty when it can. */
-    private static Optional<String> obstacle(HostView host, Demand demand) {
-        if (!demand.host().isEmpty() && !demand.host().equals(host.name())) {
-            return Optional.of("is not the host asked for (" + demand.host() + ")");
+    public Optional<String> obstacle(HostView host, Demand demand) {
+        for (String volume : new TreeSet<>(demand.volumes())) {
+            String has = hostOfVolume.get(volume);
+            if (has != null && !has.equals(host.id())) {
+                return Optional.of("has not the volume " + volume + ", which is on " + byId.get(has).name());
+            }
         }
-        if (host.closed().isPresent()) {
-            return host.closed();
-        }
-        if (!demand.hypervisor().isEmpty() && !host.hypervisors().contains(demand.hypervisor())) {
-            return Optional.of("has no " + demand.hypervisor() + ", only "
-                    + (host.hypervisors().isEmpty() ? "nothing" : String.join(", ", host.hypervisors())));
-        }
-        int needMib = demand.mibOn().applyAsInt(host.id());
-        if (needMib > host.memoryMib()) {
-            return Optional.of("gives " + host.memoryMib() + " MiB to VMs in all, " + needMib
-                    + " MiB needed with what runs it: give the VM less memory");
-        }
-        // One that stays and grows no more is fine also where more was promised than there is.
-        if (needMib > Math.max(0, host.freeMib())) {
-            return Optional.of("has " + host.freeMib() + " MiB free of " + host.memoryMib() + ", " + needMib
-                    + " MiB needed with what runs it");
-        }
-        return Optional.empty();
+        return host.obstacle(demand);
     }
 
     /** Share of the host's memory that stays free: the emptiest host is the best one. */
     private static double freeShareAfter(HostView host, Demand demand) {
-        return (host.freeMib() - demand.mibOn().applyAsInt(host.id())) / (double) host.memoryMib();
+        return (host.freeMib() - demand.mibOn().applyAsInt(host.id())) / (double) host.memoryMib()
+                + demand.liking().getOrDefault(host.id(), 0.0);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.snapshot;
 
+import java.util.Optional;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -83,12 +84,12 @@ public final class SnapshotDesk {
 
     /** Makes one; gives it with its name. */
     public CompletionStage<Map.Entry<String, SnapshotEntry>> create(String vm, Keeping how, Label label) {
-        return catalog.current().thenCompose(picture -> {
+        return catalog.holding(() -> catalog.current().thenCompose(picture -> {
             if (label.name() != null) {
                 requireNew(picture, label.name());
             }
             return keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved));
-        });
+        }));
     }
 
     /** Has its host keep a VM as it is now; nothing names that yet. */
@@ -106,6 +107,26 @@ public final class SnapshotDesk {
                     return new BaseSaver.Saved(
                             saved.entry(), sized(picture, saved.spec()), saved.storedBytes(), saved.pausedUs(), "");
                 });
+    }
+
+    /** Makes a snapshot of the disks that a host still has of a VM at rest which is another's now; none if it has no disks. */
+    public CompletionStage<Optional<Map.Entry<String, SnapshotEntry>>> keepLeftBehind(Picture asked, String host, String vm) {
+        return this.<BaseSaver.Saved>ask(asked, host, "keeping what VM " + vm + " left", told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
+                .thenCompose(saved -> catalog.change("naming what VM " + vm + " left", picture -> {
+                    if (!saved.error().isEmpty()) {
+                        throw new ClusterException(ErrorCode.REFUSED, saved.error());
+                    }
+                    if (saved.spec().disks().isEmpty() && saved.spec().extras().volumes().isEmpty()) {
+                        return new Change<>(List.of(), List.of(), Optional.empty());
+                    }
+                    String name = next(picture, vm);
+                    SnapshotEntry entry = new SnapshotEntry(saved.spec(), Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
+                            "left behind on " + picture.hostName(host), null, saved.storedBytes(), 0);
+                    return new Change<>(
+                            List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
+                            List.of(Kind.SNAPSHOTS.put(name, entry)),
+                            Optional.of(Map.entry(name, entry)));
+                }));
     }
 
     /** Asks a living host for what may take hours; fails soon when its node dies or begins anew, and so will never answer. */

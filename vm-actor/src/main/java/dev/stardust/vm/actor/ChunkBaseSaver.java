@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chaos.fault.Moment;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -280,6 +282,7 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     /** Gives what ends when those before are over. */
     private CompletableFuture<Void> lineUp(String vm, CompletableFuture<Void> over) {
+ var unused = over.thenRun(chunks.store().lease()::close); // Until its disks lie on the new chunks nothing may name these.
         return Objects.requireNonNullElseGet(last.put(vm, over), () -> CompletableFuture.completedFuture(null));
     }
 
@@ -301,7 +304,8 @@ public final class ChunkBaseSaver implements BaseSaver {
                 volumes.fill(wanted, false, ring);
                 return order.content();
             }
-            NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
+            host.replicas().ifPresent(copies -> copies.bringHere(order.volume()));
+ NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
             try (held) {
                 if (order.verb() != VolumeOrder.Verb.REPLACE) {
                     wanted = wanted.now(
@@ -311,10 +315,17 @@ public final class ChunkBaseSaver implements BaseSaver {
                 if (!read) {
                     // Also what was only kept: on its chunks it takes its room once.
                     volumes.fill(wanted, true, ring);
+                    ChunkId now = ExtentMap.open(volumes.layers(order.volume()).extents()).manifest();
+                    host.replicas().ifPresent(copies -> copies.rebase(order.volume(), hexOrNull(now)).toCompletableFuture().join());
                 }
                 return wanted.content();
             }
         });
+    }
+
+    /** A volume that begins empty has no manifest. */
+    private static String hexOrNull(ChunkId root) {
+        return root.isZero() ? null : root.hex();
     }
 
     /** All are frozen before the first is read: the VM may be started at any time. */

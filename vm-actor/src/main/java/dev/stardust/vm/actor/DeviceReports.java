@@ -21,6 +21,18 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
         devices = List.copyOf(devices);
     }
 
+    /** About how much of the VM is its own, and would have to move: memory that it has touched, and what it wrote. */
+    public long ownBytes() {
+        return devices.stream()
+                .mapToLong(device -> device.metrics().gauges().getOrDefault("guest.bytes", 0L) + device.metrics().counters().getOrDefault("write.bytes", 0L))
+                .sum();
+    }
+
+    /** Whether its guest says that it has no TCP connection. */
+    public boolean hasNoConnections() {
+        return devices.stream().anyMatch(device -> device.name().equals(GUEST) && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
+    }
+
     /** With what the guest measures, if it tells anything. */
     static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> guest) {
         List<DeviceReport> all = new ArrayList<>(devices);

@@ -200,8 +200,10 @@ final class GuestCare {
     List<Step> lost(long nowMs) {
         pingAtMs = NEVER;
         pingUntilMs = NEVER;
-        checkAtMs = NEVER;
-        checkUntilMs = NEVER;
+        if (checkUntilMs != NEVER) {
+            checkUntilMs = NEVER;
+            expectCheck(nowMs);
+        }
         return notConnected(nowMs);
     }
 
@@ -272,7 +274,9 @@ final class GuestCare {
             count(false, nowMs);
             steps.add(Do.STOP_CHECK);
         }
-        if (nowMs >= checkAtMs) {
+        if (nowMs >= checkAtMs && phase != Phase.UP) {
+            count(false, nowMs); // A guest that hangs has no agent either.
+        } else if (nowMs >= checkAtMs) {
             checkAtMs = NEVER;
             checkUntilMs = nowMs + check.timeoutS() * MS_PER_S;
             steps.add(Do.CHECK_HEALTH);

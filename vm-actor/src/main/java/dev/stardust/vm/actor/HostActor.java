@@ -48,9 +48,14 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
      * of something else is ended in good order and started anew. It keeps its disks and addresses.
      *
      * @param freshDisks whether what it wrote to its disks is to be lost
+     * @param anew whether it is restarted in any case
      */
-    public record RunAs(String vm, ResolvedSpec spec, boolean freshDisks, ActorRef<VmReply> replyTo)
-            implements Command, ClusterMessage {}
+    public record RunAs(String vm, ResolvedSpec spec, boolean freshDisks, boolean anew, ActorRef<VmReply> replyTo) implements Command, ClusterMessage {
+        /** One that restarts no VM that is as it says. */
+        public RunAs(String vm, ResolvedSpec spec, boolean freshDisks, ActorRef<VmReply> replyTo) {
+            this(vm, spec, freshDisks, false, replyTo);
+        }
+    }
 
     /** What a user can do to a VM that is here. */
     public enum Verb {
@@ -138,6 +143,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     record VmChanged(VmView view, VmRecord record) implements Command {}
 
+    /** The rules of a VM have it started. */
+    record Revive(String vm) implements Command {}
+
     private record VmEnded(String vm) implements Command {}
 
     private record Ready(Throwable failure) implements Command {}
@@ -176,7 +184,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 guests,
                 host,
                 context.getSelf(),
-                (vm, event) -> forward(vm, new VmActor.Apply(event, reply -> {}), reply -> {}));
+                (vm, command) -> forward(vm, command, reply -> {}));
     }
 
     /**
@@ -217,6 +225,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(MachineTold.class, this::onMachineTold)
                 .onMessage(VmChanged.class, this::onVmChanged)
                 .onMessage(VmEnded.class, this::onVmEnded)
+                .onMessage(Revive.class, this::onRevive)
                 .onMessage(Ready.class, this::onReady)
                 .build();
     }
@@ -238,7 +247,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private Behavior<Command> onRunAs(RunAs m) {
         return canStart(m.vm(), m.spec(), m.replyTo())
-                ? forward(m.vm(), new VmActor.RunAs(m.spec(), m.freshDisks(), m.replyTo()::tell), m.replyTo()::tell)
+                ? forward(m.vm(), new VmActor.RunAs(m.spec(), m.freshDisks(), m.anew(), m.replyTo()::tell), m.replyTo()::tell)
                 : this;
     }
 
@@ -246,6 +255,13 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         Kept kept = vms.get(m.vm());
         return kept == null || canStart(m.vm(), kept.record().spec(), m.replyTo())
                 ? apply(m, new VmEvent.StartRequested())
+                : this;
+    }
+
+    private Behavior<Command> onRevive(Revive m) {
+        Kept kept = vms.get(m.vm());
+        return kept != null && canStart(m.vm(), kept.record().spec(), getContext().getSystem().ignoreRef())
+                ? forward(m.vm(), new VmActor.Apply(new VmEvent.StartRequested(true), reply -> {}), reply -> {})
                 : this;
     }
 
@@ -286,6 +302,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onAct(Act m) {
+        if ((m.verb() == Verb.POWER_BUTTON || m.verb() == Verb.SHUT_DOWN) && running(m.vm()).isPresent()) {
+            forward(m.vm(), new VmActor.StayDown(), reply -> {});
+        }
         return switch (m.verb()) {
             case STOP -> apply(m, new VmEvent.StopRequested());
             case END -> apply(m, new VmEvent.EndRequested());
@@ -483,6 +502,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onVmChanged(VmChanged m) {
+        Kept before = vms.get(m.view().name());
+        if (before == null || !before.view().state().equals(m.view().state())) {
+            host.care().changed(m.view());
+        }
         vms.computeIfPresent(m.view().name(), (vm, kept) -> new Kept(kept.actor(), m.view(), m.record()));
         hostGuests.follow(m.view(), m.record());
         return this;
@@ -497,7 +520,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> forward(String vm, VmActor.Command command, Consumer<VmReply> reply) {
         Kept kept = vms.get(vm);
         if (kept == null) {
-            reply.accept(VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId));
+            reply.accept(ready ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId) : starting(vm));
         } else {
             kept.actor().tell(command);
         }
@@ -520,8 +543,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                                 "",
                                 0,
                                 "",
-                                GuestView.NONE,
-                                record.exitCode()),
+                                GuestView.NONE, record.exitCode(), record.stoppedIn() == null, record.restarts()),
                         record));
     }
 }

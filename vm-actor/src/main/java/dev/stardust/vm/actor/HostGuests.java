@@ -27,7 +27,7 @@ final class HostGuests {
     private final GuestWork guests;
     private final VmHost host;
     private final ActorRef<HostActor.Command> self;
-    private final BiConsumer<String, VmEvent> vms;
+    private final BiConsumer<String, VmActor.Command> vms;
     private final Map<String, GuestView> views = new HashMap<>();
 
     /** Ends of commands, until their VMs are started again. */
@@ -39,7 +39,7 @@ final class HostGuests {
      * @param self whom to tell the news, to hear them on its thread
      * @param vms takes what happens to a VM
      */
-    HostGuests(GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmEvent> vms) {
+    HostGuests(GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmActor.Command> vms) {
         this.guests = guests;
         this.host = host;
         this.self = self;
@@ -60,6 +60,7 @@ final class HostGuests {
     void hear(News news) {
         if (news instanceof Seen seen) {
             views.put(seen.vm(), seen.view());
+ vms.accept(seen.vm(), new VmActor.GuestIs(seen.view()));
         } else if (news instanceof CommandEnded ended) {
             commandEnds.put(ended.vm(), ended.event());
             guests.sessions()
@@ -67,7 +68,7 @@ final class HostGuests {
                     .thenRun(() -> self.tell(new CommandSeenOff(ended.vm(), ended.event())));
         } else if (news instanceof CommandSeenOff seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
-                vms.accept(seenOff.vm(), seenOff.event());
+                vms.accept(seenOff.vm(), new VmActor.Apply(seenOff.event(), reply -> {}));
             }
         } else if (news instanceof ShutDownGuest shut) {
             guests.agents().shutDown(shut.vm(), null).whenComplete((done, failure) -> {
@@ -86,7 +87,7 @@ final class HostGuests {
             guests.agents().runs(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), host.network(vm));
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
-                vms.accept(vm, ended); // It ended while the VM was on its way to another host, and came back.
+                vms.accept(vm, new VmActor.Apply(ended, reply -> {})); // It ended while the VM was on its way to another host, and came back.
             }
         } else if (view.in(VmState.STARTING)) {
             commandEnds.remove(vm);

@@ -85,7 +85,13 @@ final class HostVolumes {
             throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, not " + volume.sizeMib()
                     + ": enlarge it by 'stardust volume resize'");
         }
-        return DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
+        DiskFiles files = DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
+        return volume.replicated() == null ? files : files.withCopies();
+    }
+
+    /** Where a volume is, or would be. */
+    Path folder(String volume) {
+        return folder.resolve(volume);
     }
 
     /** Keeps machines that would be in the way from a volume, made if it is not there, until what is given is closed. */

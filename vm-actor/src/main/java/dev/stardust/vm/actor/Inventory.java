@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import java.util.function.Predicate;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -41,6 +42,11 @@ public final class Inventory {
             Map<String, MachineInfo> machines,
             Map<String, Placement> placements,
             Map<String, ResolvedSpec> specs) {
+        return plan(self, records, machines, placements, specs, vm -> false);
+    }
+
+    /** As the other; the disks of VMs that were {@code leftBehind} here stay until they are kept as snapshots. */
+    public static List<Step> plan(String self, Map<String, VmRecord> records, Map<String, MachineInfo> machines, Map<String, Placement> placements, Map<String, ResolvedSpec> specs, Predicate<String> leftBehind) {
         TreeSet<String> names = new TreeSet<>(records.keySet());
         names.addAll(machines.keySet());
         placements.forEach((vm, placement) -> {
@@ -54,7 +60,10 @@ public final class Inventory {
             boolean here = placement != null && placement.host().equals(self);
             VmRecord record = records.get(vm);
             MachineInfo machine = machines.get(vm);
-            if (machine != null) {
+            if (record != null && !here && leftBehind.test(vm)) {
+                VmState state = machine == null ? VmState.STOPPED : VmState.RUNNING;
+                steps.add(new Step.TakeUp(record.in(state, "it is no longer this host's"), state, machine != null));
+            } else if (machine != null) {
                 steps.add(withMachine(vm, record, machine, here ? placement : null));
             } else if (record != null) {
                 steps.add(withoutMachine(record, here ? placement : null));

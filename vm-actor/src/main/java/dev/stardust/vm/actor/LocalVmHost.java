@@ -70,6 +70,8 @@ public final class LocalVmHost implements VmHost {
             new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors());
 
     private final Executor blocking;
+    private volatile Care care = Care.NONE;
+    private volatile Optional<Replicas> replicas = Optional.empty();
 
     /** How long the serial logs of VMs were when these were started last, as far as this node did it. */
     private final Map<String, Long> logBegins = new ConcurrentHashMap<>();
@@ -116,6 +118,21 @@ public final class LocalVmHost implements VmHost {
         this.blocking = blocking;
     }
 
+    /** From now on its VMs have rules, and volumes may have copies. */
+    public void lookedAfterBy(Care rules, Replicas copies) {
+        care = rules;
+        replicas = Optional.of(copies);
+    }
+
+    Optional<Replicas> replicas() {
+        return replicas;
+    }
+
+    @Override
+    public Care care() {
+        return care;
+    }
+
     @Override
     public CompletionStage<Void> save(VmRecord record) {
         return run(() -> {
@@ -146,7 +163,7 @@ public final class LocalVmHost implements VmHost {
 
     @Override
     public CompletionStage<VmRecord> begin(VmRecord record, boolean anew) {
-        return get(() -> boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record));
+        return care.learn(record, anew).thenCompose(known -> get(() -> boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record)));
     }
 
     @Override
@@ -156,7 +173,8 @@ public final class LocalVmHost implements VmHost {
                         FreePorts.require(record.spec(), records);
                     }
                 })
-                .thenCompose(free -> start(record));
+                .thenCompose(free -> replicas.map(copies -> copies.prepare(record)).orElse(CompletableFuture.completedStage(null)))
+.thenCompose(alike -> start(record));
     }
 
     private CompletionStage<RemoteMachine> start(VmRecord record) {
@@ -164,7 +182,7 @@ public final class LocalVmHost implements VmHost {
         return spec.base() != null
                 ? goingOn(record)
                 : starts.run(() -> get(() -> create(record, "", Beginning.BOOT))
-                        .thenCompose(create -> workers.start(create, strict(create, spec)))
+                        .thenCompose(create -> workers.start(create, strict(create, spec), care.permit(record)))
                         .exceptionallyCompose(failure -> run(() -> folders.stop(folder(record.name())))
                                 .thenCompose(done -> CompletableFuture.failedFuture(failure))));
     }
@@ -230,7 +248,7 @@ public final class LocalVmHost implements VmHost {
 
     private CompletionStage<RemoteMachine> waiting(VmRecord record, String tag, Beginning from) {
         return get(() -> create(record, tag, from))
-                .thenCompose(create -> workers.create(create, strict(create, record.spec())));
+                .thenCompose(create -> workers.create(create, strict(create, record.spec()), care.permit(record)));
     }
 
     private CreateMachine create(VmRecord record, String tag, Beginning from) throws IOException {
@@ -372,6 +390,7 @@ public final class LocalVmHost implements VmHost {
         return run(() -> {
             for (VolumeMount volume : spec.extras().volumes()) {
                 if (volume.content() != null && !volume.readOnly()) {
+ replicas.ifPresent(copies -> copies.forget(volume.name()).toCompletableFuture().join());
                     disks.volumes().delete(volume.name());
                 }
             }
@@ -435,6 +454,7 @@ public final class LocalVmHost implements VmHost {
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
                 memories.add(record.spec().memory());
+ replicas.ifPresent(copies -> copies.resume(record));
                 // The node may have died amid a snapshot.
                 workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
                 goOn(record.name(), () -> bases.resume(record.spec(), folder(record.name())));

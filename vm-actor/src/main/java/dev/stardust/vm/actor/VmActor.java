@@ -34,7 +34,16 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     record MachineTold(MachineStatus.Phase phase, String reason) implements Command {}
 
     /** What it shall run as, whatever it does now. */
-    record RunAs(ResolvedSpec spec, boolean freshDisks, Consumer<VmReply> reply) implements Command {}
+    record RunAs(ResolvedSpec spec, boolean freshDisks, boolean anew, Consumer<VmReply> reply) implements Command {}
+
+    /** Its guest was asked to shut down: it is to stay so. */
+    record StayDown() implements Command {}
+
+    /** Its guest looks like that now. */
+    record GuestIs(GuestView view) implements Command {}
+
+    /** Its rules have it started, after that one of its lives. */
+    private record Revive(int life) implements Command {}
 
     /** The epoch under which it goes on, after a migration that came back or was made. */
     record Reseat(VmRecord record) implements Command {}
@@ -59,7 +68,10 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     /** What a guest may take to write its disks and to end. */
     private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
 
+    private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
+
     private final VmHost host;
+    private final VmRevival revival;
     private final ActorRef<HostActor.Command> parent;
     private VmRecord record;
     private VmState state;
@@ -110,6 +122,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             RemoteMachine machine) {
         super(context);
         this.host = host;
+        this.revival = new VmRevival(host.care());
         this.parent = parent;
         this.record = record;
         this.state = state;
@@ -134,7 +147,8 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, state, machine);
             actor.ran = true;
-            actor.tell();
+ actor.tell();
+ actor.expectRevival();
             if (machine != null) {
                 context.pipeToSelf(
                         machine.status(), (status, failure) -> new RunsFor(failure == null ? status.uptimeMs() : 0));
@@ -156,7 +170,47 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                 .onMessage(Unrestored.class, this::onUnrestored)
                 .onMessage(Deleted.class, this::onDeleted)
                 .onMessage(RunsFor.class, this::onRunsFor)
+                .onMessage(StayDown.class, m -> stayDown())
+                .onMessage(GuestIs.class, this::onGuestIs)
+                .onMessage(Revive.class, this::onRevive)
                 .build();
+    }
+
+    private Behavior<Command> stayDown() {
+        record = VmRevival.stopped(record);
+        tell();
+        saveThen(() -> {});
+        return this;
+    }
+
+    private Behavior<Command> onGuestIs(GuestIs m) {
+        if (m.view().ready()) {
+            revival.guestAnswers();
+        }
+        return m.view().health().equals(GuestCare.UNHEALTHY) && state == VmState.RUNNING && revival.mindsHealth(record)
+                ? apply(new VmEvent.CommandEnded("its health check failed", 1), reply -> {})
+                : this;
+    }
+
+    private void expectRevival() {
+        if (state.rests()) {
+            revival.delayMs(record).ifPresent(ms -> reviveAfter(Duration.ofMillis(ms)));
+        }
+    }
+
+    private void reviveAfter(Duration delay) {
+        getContext().scheduleOnce(delay, getContext().getSelf(), new Revive(life));
+    }
+
+    /** By way of its host, which knows whether another VM has its volumes by now. */
+    private Behavior<Command> onRevive(Revive m) {
+        if (m.life() == life && state.rests() && revival.delayMs(record).isPresent()) {
+            if (host.care().mayStart(record)) {
+                parent.tell(new HostActor.Revive(record.name()));
+            }
+            reviveAfter(ASK_AGAIN);
+        }
+        return this;
     }
 
     private Behavior<Command> onRunsFor(RunsFor message) {
@@ -173,6 +227,17 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             message.reply().accept(VmReply.done(record.name()));
             return this;
         }
+        if (message.event() instanceof VmEvent.StartRequested start && start.byItself()
+                && (!state.rests() || revival.delayMs(record).isEmpty())) {
+            return this;
+        }
+        if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
+            if (state == VmState.STARTING && revival.wasRevived()) {
+                message.reply().accept(VmReply.done(record.name())); // One that fails again and again is hard to meet at rest.
+                return stayDown();
+            }
+            record = VmLifecycle.next(state, message.event()).isPresent() ? VmRevival.stopped(record) : record;
+        }
         boolean staysDown =
                 message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.RemoveRequested;
         if (staysDown && afterwards != null) {
@@ -186,16 +251,15 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     private Behavior<Command> onRunAs(RunAs m) {
-        boolean same = !m.freshDisks() && SpecChange.isMade(record.spec(), m.spec());
-        boolean atRest = state == VmState.STOPPED || state == VmState.ENDED || state == VmState.FAILED;
-        if (atRest) {
+        boolean same = !m.freshDisks() && !m.anew() && SpecChange.isMade(record.spec(), m.spec());
+        if (state.rests()) {
             return startAs(m);
         }
         if (same && (state == VmState.RUNNING || state == VmState.OUTGOING)) {
             m.reply().accept(VmReply.done(record.name()));
         } else if (same && state == VmState.STARTING) {
             waiting = waiting.andThen(m.reply());
-        } else if (state == VmState.RUNNING || (state == VmState.STOPPING && afterwards == null)) {
+        } else if (state == VmState.RUNNING || (afterwards == null && (state == VmState.STOPPING || (state == VmState.STARTING && revival.wasRevived())))) {
             afterwards = m;
             return state == VmState.RUNNING ? apply(end(m), reply -> {}) : this;
         } else {
@@ -232,7 +296,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     private Behavior<Command> onReseat(Reseat message) {
-        record = message.record().in(message.record().state(), record.reason());
+        record = message.record().in(message.record().state(), record.reason()).wanted(record.stoppedIn(), record.restarts());
         tell();
         return this;
     }
@@ -318,10 +382,13 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         state = next;
         sinceMs = System.currentTimeMillis();
         record = record.in(next, reason(event));
+        record = next.rests() ? revival.ends(record) : record;
         if (event instanceof VmEvent.CommandEnded ended) {
             record = record.withExitCode(ended.code());
-        } else if (event instanceof VmEvent.StartRequested) {
-            record = record.withExitCode(null);
+        } else if (event instanceof VmEvent.GuestEnded ended) {
+            revival.guestEnded(ended.reason());
+        } else if (event instanceof VmEvent.StartRequested start) {
+            record = revival.begins(record.withExitCode(null), start.byItself());
             if (ran) {
                 record = record.madeOf(record.spec().booting());
             }
@@ -336,11 +403,21 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             removed = false;
             return apply(new VmEvent.RemoveRequested(), ignored -> {});
         }
-        if (afterwards != null && state != VmState.STOPPING) {
+        if (afterwards != null && state == VmState.RUNNING) {
+            return apply(end(afterwards), ignored -> {});
+        }
+        if (afterwards != null && state.rests()) {
             RunAs then = afterwards;
             afterwards = null;
             return startAs(then);
         }
+        if (state.rests() && revival.reboots(record)) {
+            return apply(new VmEvent.StartRequested(true), ignored -> {});
+        }
+        if (event instanceof VmEvent.Started && record.stoppedIn() != null) {
+            return apply(new VmEvent.StopRequested(), ignored -> {});
+        }
+        expectRevival();
         return entered;
     }
 
@@ -529,15 +606,12 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         parent.tell(new HostActor.VmChanged(
                 new VmView(
                         record.name(),
-                        state.label(),
-                        record.reason(),
-                        record.epoch(),
+                        state.label(), state.rests() ? revival.reason(record) : record.reason(), record.epoch(),
                         sinceMs,
                         machine == null ? "" : machine.workerId(),
                         machine == null ? 0 : machine.workerPid(),
                         machine == null ? "" : host.hypervisor(record.spec()),
-                        GuestView.NONE,
-                        record.exitCode()),
+                        GuestView.NONE, record.exitCode(), record.stoppedIn() == null && (!state.rests() || revival.reboots(record) || revival.delayMs(record).isPresent()), record.restarts()),
                 record));
     }
 

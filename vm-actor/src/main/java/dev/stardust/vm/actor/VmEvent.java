@@ -22,8 +22,13 @@ public sealed interface VmEvent {
     /** Its machine is gone as asked. */
     record Stopped() implements VmEvent {}
 
-    /** A user asked to start it again. */
-    record StartRequested() implements VmEvent {}
+    /** It is to start again: a user asked, or by itself. */
+    record StartRequested(boolean byItself) implements VmEvent {
+        /** By a user. */
+        public StartRequested() {
+            this(false);
+        }
+    }
 
     /** A user asked to remove it, with all that it wrote. */
     record RemoveRequested() implements VmEvent {}

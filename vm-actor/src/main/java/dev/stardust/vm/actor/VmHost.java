@@ -8,6 +8,11 @@ import java.util.concurrent.CompletionStage;
 
 /** What a VM's actor has done on its host: files, chunks, worker processes. Nothing here blocks the caller. */
 public interface VmHost {
+    /** What it knows of the rules for its VMs. */
+    default Care care() {
+        return Care.NONE;
+    }
+
     /** Writes down what the host keeps of the VM; durable when the stage completes. */
     CompletionStage<Void> save(VmRecord record);
 

@@ -14,6 +14,8 @@ import dev.stardust.vm.catalog.ResolvedSpec;
  *     to here; see {@link VmHost#markStarted} for what is written before the guest runs
  * @param arrival the migration that brings or brought it here, null for a VM that was not migrated to here
  * @param exitCode what the command returned that the VM was there for, null while that is not known
+ * @param stoppedIn the boot of its host during which somebody asked for its end; null if nobody has since its start
+ * @param restarts how often in a row it was started by its rules
  */
 public record VmRecord(
         String name,
@@ -23,7 +25,7 @@ public record VmRecord(
         String reason,
         String startedAttempt,
         Arrival arrival,
-        Integer exitCode) {
+        Integer exitCode, String stoppedIn, int restarts) {
     static final String KIND = "stardust-vm";
     static final int VERSION = 1;
 
@@ -34,6 +36,11 @@ public record VmRecord(
      * @param bootId the machine's boot during which it came
      */
     public record Arrival(String attempt, String bootId) {}
+
+    /** One that nobody has stopped or restarted. */
+    public VmRecord(String name, ResolvedSpec spec, long epoch, VmState state, String reason, String startedAttempt, Arrival arrival, Integer exitCode) {
+        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0);
+    }
 
     /** A VM that did not come by a migration. */
     public static VmRecord of(String name, ResolvedSpec spec, long epoch, VmState state, String reason) {
@@ -47,27 +54,32 @@ public record VmRecord(
 
     /** In another state. */
     public VmRecord in(VmState newState, String newReason) {
-        return new VmRecord(name, spec, epoch, newState, newReason, startedAttempt, arrival, exitCode);
+        return new VmRecord(name, spec, epoch, newState, newReason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /** Made of something else. */
     VmRecord madeOf(ResolvedSpec newSpec) {
-        return new VmRecord(name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode);
+        return new VmRecord(name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /** With what its command returned, or null. */
     public VmRecord withExitCode(Integer code) {
-        return new VmRecord(name, spec, epoch, state, reason, startedAttempt, arrival, code);
+        return new VmRecord(name, spec, epoch, state, reason, startedAttempt, arrival, code, stoppedIn, restarts);
+    }
+
+    /** Stopped by somebody during that boot, or null, after so many restarts. */
+    VmRecord wanted(String newStoppedIn, int newRestarts) {
+        return new VmRecord(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, newStoppedIn, newRestarts);
     }
 
     /** At another epoch. */
     public VmRecord at(long newEpoch) {
-        return new VmRecord(name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode);
+        return new VmRecord(name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /** Running here for a migration. */
     public VmRecord startedFor(String attempt, long newEpoch) {
-        return new VmRecord(name, spec, newEpoch, VmState.RUNNING, "", attempt, arrival, exitCode);
+        return new VmRecord(name, spec, newEpoch, VmState.RUNNING, "", attempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /**

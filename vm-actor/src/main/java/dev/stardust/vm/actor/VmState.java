@@ -19,6 +19,11 @@ public enum VmState {
     /** It is no longer this host's: removed, moved away, or never came. */
     GONE;
 
+    /** Whether a VM is here with its disks, and has no machine. */
+    public boolean rests() {
+        return this == STOPPED || this == ENDED || this == FAILED;
+    }
+
     /** The name that users see. */
     public String label() {
         return name().toLowerCase(java.util.Locale.ROOT);

@@ -12,6 +12,8 @@ import java.util.Arrays;
  * @param hypervisor what runs it, like "qemu/tcg", empty when no worker holds it
  * @param guest what is known of its guest
  * @param exitCode what the command returned that it was there for, null while that is not known
+ * @param toRun whether it runs, or will by itself, and nobody has asked for its end
+ * @param restarts how often in a row it was started by its rules
  */
 public record VmView(
         String name,
@@ -23,11 +25,16 @@ public record VmView(
         long workerPid,
         String hypervisor,
         GuestView guest,
-        Integer exitCode) {
+        Integer exitCode, boolean toRun, int restarts) {
     public VmView {
         // What an older version tells.
         guest = guest == null ? GuestView.NONE : guest;
         hypervisor = hypervisor == null ? "" : hypervisor;
+    }
+
+    /** As an older version tells it. */
+    public VmView(String name, String state, String reason, long epoch, long sinceMs, String worker, long workerPid, String hypervisor, GuestView guest, Integer exitCode) {
+        this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
     }
 
     /** Whether it is in one of these states. */
@@ -36,6 +43,6 @@ public record VmView(
     }
 
     VmView with(GuestView known) {
-        return new VmView(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, known, exitCode);
+        return new VmView(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, known, exitCode, toRun, restarts);
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.chunk.store.ChunkStore;
+import java.util.function.Supplier;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Registry;
@@ -17,6 +19,7 @@ public final class Catalog {
 
     private final Registry registry;
     private volatile Picture picture = Picture.EMPTY;
+ private volatile Supplier<Runnable> holds = () -> () -> {};
 
     private Catalog(Registry registry) {
         this.registry = registry;
@@ -74,6 +77,22 @@ public final class Catalog {
                 .map(id -> picture.hosts().get(id))
                 .filter(host -> host.speaks() < WireVersion.CURRENT)
                 .isPresent();
+    }
+
+    /** From now on {@link #holding} keeps the chunks of that store's cluster. */
+    public void holdBy(ChunkStore store) {
+        holds = () -> store.lease()::close;
+    }
+
+    /** Does what makes or reads chunks that no entry names yet, or any more: no collection frees anything before it has ended. */
+    public <T> CompletionStage<T> holding(Supplier<CompletionStage<T>> work) {
+        Runnable release = holds.get();
+        try {
+            return work.get().whenComplete((done, failure) -> release.run());
+        } catch (RuntimeException e) {
+            release.run();
+            throw e;
+        }
     }
 
     /** The term in which this node leads, empty when it does not. */

@@ -16,6 +16,7 @@ import java.util.List;
  * @param linuxOnKvm whether its KVM runs Linux
  * @param speaks the {@link WireVersion} of its node; of an older version, the first
  * @param savesVms whether its node knows that saved memory is of use once; missing of an older version
+ * @param level what else its node knows, see {@link #LEVEL}; missing of an older version
  */
 public record HostEntry(
         String name,
@@ -25,10 +26,18 @@ public record HostEntry(
         List<Hypervisor> hypervisors,
         boolean linuxOnKvm,
         int speaks,
-        boolean savesVms) {
+        boolean savesVms, int level) {
+    /** Of nodes that know rules, fences, events and collections. */
+    public static final int LEVEL = 1;
+
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
         speaks = Math.max(speaks, WireVersion.FIRST);
+    }
+
+    /** One from before levels. */
+    public HostEntry(String name, HostAddress address, int memoryMib, int cpus, List<Hypervisor> hypervisors, boolean linuxOnKvm, int speaks, boolean savesVms) {
+        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, 0);
     }
 
     /** One of an older version. */

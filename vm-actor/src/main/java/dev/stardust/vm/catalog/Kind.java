@@ -33,6 +33,26 @@ public final class Kind<T> {
     /** A host that has none runs a version from before drains. */
     public static final Kind<CopyEntry> COPIES = json("copies/", CopyEntry.class);
 
+    public static final Kind<HostLabels> LABELS = json("labels/", HostLabels.class);
+
+    /** Whether the workers of a host's guarded VMs end with its lease. */
+    public static final Kind<Boolean> FENCED = json("fenced/", Boolean.class);
+
+    public static final Kind<GuardEntry> GUARDS = json("guards/", GuardEntry.class);
+    public static final Kind<ArrivalEntry> ARRIVALS = json("arrivals/", ArrivalEntry.class);
+
+    /** By {@code HOST/VM}, the epoch of a VM that was started elsewhere, and whose disks that host still has. */
+    public static final Kind<String> LEFT_BEHIND = text("left-behind/");
+
+    public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
+
+    /** How many VMs the file of each has, as JSON. */
+    public static final Kind<String> DEPLOYMENTS = text("deployments/");
+
+    public static final Kind<Revision> REVISIONS = json("revisions/", Revision.class);
+    public static final Kind<Revision> PLANS = json("plans/", Revision.class);
+    public static final Kind<Quota> QUOTAS = json("quotas/", Quota.class);
+
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
     public static final Kind<Placement> PLACEMENTS = json(Placement.PREFIX, Placement.class);
 
@@ -58,7 +78,7 @@ public final class Kind<T> {
     public static final Kind<VolumeEntry> VOLUMES = json("volumes/", VolumeEntry.class);
     public static final Kind<VolumeSnapshot> VOLUME_SNAPSHOTS = json("volume-snapshots/", VolumeSnapshot.class);
 
-    /** Settings of the cluster: {@link #DEFAULT_KERNEL}. */
+    /** Settings of the cluster: {@link #DEFAULT_KERNEL}, and each {@link ClusterSetting}. */
     public static final Kind<String> SETTINGS = json("settings/", String.class);
 
     /** The setting that names the kernel of images which name none. */
@@ -71,8 +91,7 @@ public final class Kind<T> {
             HOST_NAMES,
             DRAINS,
             REMOVED,
-            COPIES,
-            VMS,
+            COPIES, LABELS, FENCED, GUARDS, ARRIVALS, LEFT_BEHIND, REPLICAS, DEPLOYMENTS, REVISIONS, PLANS, QUOTAS, VMS,
             PLACEMENTS,
             BOOKINGS,
             MIGRATIONS,

@@ -196,6 +196,32 @@ public final class Picture {
                 .findFirst();
     }
 
+    /** Whether the node of a host knows all that this one does. */
+    public boolean isUpgraded(String host) {
+        return find(Kind.HOSTS, host).filter(entry -> entry.level() >= HostEntry.LEVEL).isPresent();
+    }
+
+    /** Refuses what an older node would not know of, and undo. */
+    public void requireUpgraded() {
+        for (String host : living()) {
+            if (!isUpgraded(host)) {
+                throw new ClusterException(ErrorCode.REFUSED, "host " + hostName(host) + " runs an older Stardust, which cannot do that: upgrade it first");
+            }
+        }
+    }
+
+    /** Whether a VM is on that host, at that epoch. */
+    public boolean isAt(String vm, String host, long epoch) {
+        return new Placement(host, epoch).equals(placements().get(vm));
+    }
+
+    /** Why a VM has come to its host, if it was on another. */
+    public Optional<String> arrival(String vm) {
+        return find(Kind.ARRIVALS, vm)
+                .filter(came -> placements().containsKey(vm) && came.epoch() == placements().get(vm).epoch())
+                .map(ArrivalEntry::why);
+    }
+
     /** The id of the host where a VM is; fails with REFUSED if nothing can be asked of that. */
     public String requireAlive(String vm) {
         String host = placed(vm).host();

@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import java.util.Optional;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
@@ -19,6 +21,7 @@ import java.util.Map;
  * @param at the snapshot that it came from or that was made of it last, or null
  * @param first what it was made of before it went back to a snapshot, or null
  * @param snapshots those that are made of it unasked, or null
+ * @param rules how the cluster looks after it, or null if it leaves it alone
  */
 public record VmEntry(
         ResolvedSpec spec,
@@ -30,7 +33,12 @@ public record VmEntry(
         Boolean passing,
         String at,
         ResolvedSpec first,
-        SnapshotPolicy snapshots) {
+        SnapshotPolicy snapshots, Rules rules) {
+    /** One that the cluster leaves alone. */
+    public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command, Map<String, String> labels, Boolean passing, String at, ResolvedSpec first, SnapshotPolicy snapshots) {
+        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, null);
+    }
+
     /** One of which nobody notes anything. */
     public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command) {
         this(spec, deployment, host, asked, command, null, null, null, null, null);
@@ -49,7 +57,7 @@ public record VmEntry(
                 null,
                 said.base(),
                 null,
-                said.snapshots());
+                said.snapshots(), said.rules().equals(Rules.NONE) ? null : said.rules());
     }
 
     private static String digest(Object spec) {
@@ -57,43 +65,79 @@ public record VmEntry(
     }
 
     public VmEntry with(ResolvedSpec other) {
-        return new VmEntry(other, deployment, host, asked, command, labels, passing, at, first, snapshots);
+        return new VmEntry(other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules);
     }
 
     /** The same with these labels. */
     public VmEntry labelled(Map<String, String> others) {
-        return new VmEntry(spec, deployment, host, asked, command, others, passing, at, first, snapshots);
+        return new VmEntry(spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules);
     }
 
     /** The same with that policy, or null for none. */
     public VmEntry scheduled(SnapshotPolicy other) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other);
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other, rules);
     }
 
     /** The same, removed once it has ended. */
     public VmEntry thatPasses() {
-        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots);
+        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules);
     }
 
     /** The same at that snapshot. */
     public VmEntry at(String snapshot) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots);
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots, rules);
     }
 
     /** The same back at a snapshot. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
         ResolvedSpec made = first == null ? spec : first;
-        return new VmEntry(other, deployment, host, asked, command, labels, passing, snapshot, made, snapshots);
+        return new VmEntry(other, deployment, host, asked, command, labels, passing, snapshot, made, snapshots, rules);
     }
 
     /** The same as it was made. */
     public VmEntry asMade() {
         return first == null
                 ? this
-                : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null, snapshots);
+                : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null, snapshots, rules);
     }
 
     public String group() {
         return spec.spread() == null ? "" : spec.spread();
+    }
+
+    /** The same under these rules, or none. */
+    public VmEntry under(Rules others) {
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others);
+    }
+
+    /** Its rules, whether it has any or not. */
+    public Rules ruled() {
+        return rules == null ? Rules.NONE : rules;
+    }
+
+    /** Whether another host starts it when its own dies. */
+    public boolean failsOver() {
+        return boundBy().isEmpty();
+    }
+
+    /** Why none does. */
+    public Optional<String> boundBy() {
+        Rules asked = ruled();
+        if (asked.restart() == Rules.Restart.NEVER) {
+            return Optional.of("it has no restart policy");
+        }
+        if (asked.from() == Rules.Origin.HOST) {
+            return Optional.of("it has 'restartFrom: host'");
+        }
+        if (!spec.extras().folders().isEmpty()) {
+            return Optional.of("it has a folder of its host");
+        }
+        if (host != null && !host.isEmpty()) {
+            return Optional.of("it was started with --host");
+        }
+        return spec.extras().volumes().stream()
+                .filter(volume -> volume.replicated() == null && (volume.readOnly() || asked.from() != Rules.Origin.SNAPSHOT))
+                .findFirst()
+                .map(volume -> "its volume " + volume.name() + " is on its host alone");
     }
 }

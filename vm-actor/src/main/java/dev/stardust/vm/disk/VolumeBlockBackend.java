@@ -1,5 +1,7 @@
 package dev.stardust.vm.disk;
 
+import dev.stardust.vm.worker.EventSink;
+import java.nio.file.Path;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.volume.ChunksAwaitedException;
 import dev.stardust.chunk.volume.Volume;
@@ -18,9 +20,22 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     private final Volume volume;
 
+    /** Null of a disk that is on this host alone. */
+    private final Outbox outbox;
+
     /** Takes the volume over: it is closed with the backend. */
     public VolumeBlockBackend(Volume volume) {
+        this(volume, null);
+    }
+
+    private VolumeBlockBackend(Volume volume, Outbox outbox) {
         this.volume = volume;
+        this.outbox = outbox;
+    }
+
+    /** The same, in its place, whose writes also go to the {@link Outbox} in that folder. */
+    public VolumeBlockBackend replicated(Path folder, EventSink events) {
+        return new VolumeBlockBackend(volume, new Outbox(volume, folder, events));
     }
 
     public Volume volume() {
@@ -44,7 +59,7 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void write(long offset, long address, int length) throws IOException {
         try {
-            volume.write(offset, address, length);
+            if (outbox == null) { volume.write(offset, address, length); } else { outbox.write(offset, address, length); }
         } catch (IOException e) {
             throw forDevice(e);
         }
@@ -53,7 +68,7 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void writeZeroes(long offset, long length) throws IOException {
         try {
-            volume.zero(offset, length);
+            if (outbox == null) { volume.zero(offset, length); } else { outbox.zero(offset, length); }
         } catch (IOException e) {
             throw forDevice(e);
         }
@@ -67,7 +82,7 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void flush() throws IOException {
         try {
-            volume.flush();
+            if (outbox == null) { volume.flush(); } else { outbox.flush(); }
         } catch (IOException e) {
             throw forDevice(e);
         }
@@ -82,6 +97,6 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public void close() throws IOException {
-        volume.close();
+        try (outbox) { volume.close(); }
     }
 }

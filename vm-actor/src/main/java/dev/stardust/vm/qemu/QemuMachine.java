@@ -234,7 +234,7 @@ public final class QemuMachine implements LocalMachine {
         if (name.equals("SHUTDOWN")) {
             boolean reset = event.path("data").path("reason").asText().equals("guest-reset");
             guestEnd = event.path("data").path("guest").asBoolean()
-                    ? reset ? "guest asked for a reset" : "guest powered off"
+                    ? reset ? MachineStatus.RESET : "guest powered off"
                     : "";
         } else if (name.equals("GUEST_PANICKED")) {
             life.end(Phase.FAILED, "guest panicked");

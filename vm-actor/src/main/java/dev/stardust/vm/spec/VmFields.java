@@ -53,7 +53,7 @@ final class VmFields {
             .map(protocol -> protocol.name().toLowerCase(Locale.ROOT))
             .collect(Collectors.joining("|")));
 
-    private static final Pattern RESTART = Pattern.compile("never");
+    
     private static final Map<String, CpuTemplate> CPU_NAMES = Arrays.stream(CpuTemplate.values())
             .collect(Collectors.toMap(VmFields::cpuName, template -> template, (one, other) -> one, TreeMap::new));
 
@@ -75,10 +75,16 @@ final class VmFields {
      * One spec for each replica, none without a name; what is wrong is noted in the reader.
      *
      * @param spreadOfAll the group of VMs that do not name one of their own, or null
+     * @param counts in place of those of the file; one that is used is taken out
      */
-    static List<VmSpec> read(FieldReader in, String deployment, String spreadOfAll) {
+    static List<VmSpec> read(FieldReader in, String deployment, String spreadOfAll, Map<String, Integer> counts) {
         String name = in.requiredText("name", NAME, NAME_RULE);
-        int count = in.wholeNumber("count", 0, 1, MAX_COUNT);
+        int written = in.wholeNumber("count", 0, 1, MAX_COUNT);
+        int count = in.has("count") && counts.containsKey(name) ? counts.remove(name) : written;
+        if (count < 0 || count > MAX_COUNT) {
+            in.error("count", "0 to " + MAX_COUNT + " are allowed, not " + count);
+            return List.of();
+        }
         String image = in.text("image", null, NAME, "an image's name");
         String base = in.text("base", null, NAME, "a base's name");
         int memoryMib =
@@ -92,7 +98,7 @@ final class VmFields {
         Map<String, JsonNode> devices = devices(in);
         VolumeFields mounts = VolumeFields.read(in, in.has("count"));
         Extras extras = new Extras(devices, mounts.volumes(), mounts.folders());
-        in.text("restart", "never", RESTART, "never, the only restart policy for now,");
+        Rules rules = Rules.read(in);
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
         var labels = in.texts(
@@ -101,7 +107,7 @@ final class VmFields {
                 LABEL_KEY,
                 LABEL_VALUE,
                 "a label is a name of at most 128 characters without blanks, and a line of text of at most 255");
-        String spread = in.flag("spread", false) ? deployment + "/" + name : spreadOfAll;
+        String spread = in.flag("spread", false) || rules.apart() ? deployment + "/" + name : spreadOfAll;
         Hypervisor hypervisor = Hypervisor.valueOf(
                 in.text("hypervisor", "auto", HYPERVISOR, "auto, kvm or qemu").toUpperCase(Locale.ROOT));
         Workload workload = WorkloadFields.read(in);
@@ -130,8 +136,7 @@ final class VmFields {
                 labels,
                 spread,
                 hypervisor,
-                workload,
-                snapshots);
+                workload, snapshots, rules);
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
                         .mapToObj(i -> spec.named(name + "-" + i))

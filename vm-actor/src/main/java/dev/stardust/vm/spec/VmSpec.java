@@ -20,6 +20,7 @@ import java.util.Map;
  * @param hypervisor what runs it
  * @param workload what runs in its guest, what is not given is the image's
  * @param snapshots those that are made of it unasked, or null; no part of the digest by which a changed VM is known
+ * @param rules how the cluster looks after it; likewise
  */
 public record VmSpec(
         String name,
@@ -35,11 +36,17 @@ public record VmSpec(
         String spread,
         Hypervisor hypervisor,
         Workload workload,
-        @JsonIgnore SnapshotPolicy snapshots) {
+        @JsonIgnore SnapshotPolicy snapshots, @JsonIgnore Rules rules) {
     public VmSpec {
         disks = List.copyOf(disks);
         networks = List.copyOf(networks);
         labels = Collections.unmodifiableMap(new LinkedHashMap<>(labels));
+    }
+
+    /** One that the cluster leaves alone. */
+    public VmSpec(String name, String base, int memoryMib, Cpus cpus, Boot boot, List<Disk> disks, List<Network> networks, Extras extras,
+            boolean strict, Map<String, String> labels, String spread, Hypervisor hypervisor, Workload workload, SnapshotPolicy snapshots) {
+        this(name, base, memoryMib, cpus, boot, disks, networks, extras, strict, labels, spread, hypervisor, workload, snapshots, Rules.NONE);
     }
 
     /** One of which snapshots are made only when they are asked for. */
@@ -116,7 +123,6 @@ public record VmSpec(
                 labels,
                 spread,
                 hypervisor,
-                workload,
-                snapshots);
+                workload, snapshots, rules);
     }
 }

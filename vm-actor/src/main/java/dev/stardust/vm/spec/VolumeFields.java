@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
  */
 record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     private static final int MAX_VOLUMES = 8;
+    private static final Pattern DURABILITY = Pattern.compile("local|replicated");
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
     /**
@@ -66,7 +67,11 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     private static VolumeMount volume(FieldReader fields) {
         String name = fields.requiredText("name", ANY, "a volume's name");
         note(fields, "name", name.isEmpty() ? "" : VolumeMount.wrongName(name));
-        VolumeMount volume = new VolumeMount(name, path(fields), fields.flag("readOnly", false), sizeMib(fields));
+        boolean replicated = fields.text("durability", "local", DURABILITY, "local or replicated").equals("replicated");
+        VolumeMount volume = new VolumeMount(name, path(fields), fields.flag("readOnly", false), sizeMib(fields), null, null, replicated ? true : null);
+        if (replicated && volume.readOnly()) {
+            fields.error("durability", "it is for the VM that writes to the volume: leave it out here");
+        }
         fields.finish();
         return volume;
     }

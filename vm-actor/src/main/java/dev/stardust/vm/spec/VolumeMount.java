@@ -15,8 +15,9 @@ import java.util.regex.Pattern;
  * @param sizeMib its size in MiB if it is made for this VM; 0 for {@link #DEFAULT_SIZE_MIB}, or what it has
  * @param content the manifest of what is in it when it is made, or null for nothing
  * @param was the name by which the guest knows its disk, where that had another when the guest was saved; else null
+ * @param replicated true if what the guest has flushed is on other hosts too; else null
  */
-public record VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was) {
+public record VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
     /** What a volume has whose size nobody says. */
     public static final int DEFAULT_SIZE_MIB = 10 << 10;
 
@@ -38,6 +39,11 @@ public record VolumeMount(String name, String path, boolean readOnly, int sizeMi
     private static final int MIB_PER_GIB = 1 << 10;
     private static final int SERIAL_DIGITS = 16;
     private static final int SHORT_DIGITS = 8;
+
+    /** One that is on its host alone. */
+    public VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was) {
+        this(name, path, readOnly, sizeMib, content, was, null);
+    }
 
     /** One that begins empty. */
     public VolumeMount(String name, String path, boolean readOnly, int sizeMib) {
@@ -93,17 +99,17 @@ public record VolumeMount(String name, String path, boolean readOnly, int sizeMi
 
     /** The same with that size in MiB. */
     public VolumeMount sized(int mib) {
-        return new VolumeMount(name, path, readOnly, mib, content, was);
+        return new VolumeMount(name, path, readOnly, mib, content, was, replicated);
     }
 
     /** The same that begins with what is in it now. */
     public VolumeMount now(String manifest) {
-        return new VolumeMount(name, path, readOnly, sizeMib, manifest, was);
+        return new VolumeMount(name, path, readOnly, sizeMib, manifest, was, replicated);
     }
 
     /** The same as somebody asked for it. */
     public VolumeMount asWanted() {
-        return new VolumeMount(name, path, readOnly, sizeMib);
+        return new VolumeMount(name, path, readOnly, sizeMib, null, null, replicated);
     }
 
     /** Another volume for another VM; what is only read they can share. */
@@ -120,8 +126,8 @@ public record VolumeMount(String name, String path, boolean readOnly, int sizeMi
                 false,
                 sizeMib,
                 content,
-                was == null ? name : was);
-    }
+                was == null ? name : was, replicated);
+ }
 
     /** What the guest knows the disk by: 20 characters, all that virtio has room for. */
     public String serial() {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import java.util.stream.Stream;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -11,6 +12,11 @@ final class WorkloadFields {
     private static final int MAX_TEXT = 4096;
     private static final int MAX_SECONDS = 3600;
     private static final int MAX_RETRIES = 100;
+    private static final int MAX_PORT = 65_535;
+
+    /** The agent's own program, which connects to a port, or with 0 only shows that programs start. */
+    private static final String AGENT = "/proc/self/exe";
+
     private static final int DEFAULT_INTERVAL_S = 10;
     private static final int DEFAULT_TIMEOUT_S = 5;
     private static final int DEFAULT_RETRIES = 3;
@@ -49,11 +55,14 @@ final class WorkloadFields {
         }
         FieldReader health = new FieldReader(in.errors(), in.path("health"), node);
         List<String> command = texts(health, "command");
-        if (command.isEmpty()) {
-            health.error("command", "this field is needed: the program and its arguments");
+        int port = health.wholeNumber("port", 0, 1, MAX_PORT);
+        boolean heartbeat = health.flag("heartbeat", false);
+        if (command.isEmpty() && !health.has("port") && !heartbeat) {
+            health.error("command", "this field is needed: the program and its arguments; or port, or heartbeat");
+        } else if (Stream.of(!command.isEmpty(), port > 0, heartbeat).filter(given -> given).count() > 1) {
+            health.error(port > 0 ? "port" : "heartbeat", "a check is one of command, port and heartbeat");
         }
-        HealthCheck check = new HealthCheck(
-                command,
+        HealthCheck check = new HealthCheck(command.isEmpty() ? List.of(AGENT, "--check", Integer.toString(port)) : command,
                 health.wholeNumber("intervalS", DEFAULT_INTERVAL_S, 1, MAX_SECONDS),
                 health.wholeNumber("timeoutS", DEFAULT_TIMEOUT_S, 1, MAX_SECONDS),
                 health.wholeNumber("retries", DEFAULT_RETRIES, 1, MAX_RETRIES));

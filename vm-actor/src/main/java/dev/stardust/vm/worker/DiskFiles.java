@@ -15,11 +15,22 @@ import java.nio.file.Path;
  * @param serial what the guest reads as the disk's id, at most 20 bytes of ASCII
  * @param readOnly whether writes are refused
  * @param limit how much the guest may read and write
+ * @param replicated whether a flush waits for other hosts
  */
 public record DiskFiles(
-        String extents, String delta, int ground, int top, String serial, boolean readOnly, DiskLimit limit) {
-    public DiskFiles {
+        String extents, String delta, int ground, int top, String serial, boolean readOnly, DiskLimit limit, boolean replicated) {
+ public DiskFiles {
         limit = limit == null ? DiskLimit.NONE : limit;
+    }
+
+    /** One that is on this host alone. */
+    public DiskFiles(String extents, String delta, int ground, int top, String serial, boolean readOnly, DiskLimit limit) {
+        this(extents, delta, ground, top, serial, readOnly, limit, false);
+    }
+
+    /** The same whose flushes wait for other hosts. */
+    public DiskFiles withCopies() {
+        return new DiskFiles(extents, delta, ground, top, serial, readOnly, limit, true);
     }
 
     /** One of a single layer. */

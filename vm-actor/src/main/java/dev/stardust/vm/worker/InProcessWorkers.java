@@ -42,7 +42,12 @@ public final class InProcessWorkers implements WorkerLauncher, AutoCloseable {
         return worker;
     }
 
-    /** Ends all of them, with their VMs. */
+    @Override
+ public boolean startsProcesses() {
+ return false;
+ }
+
+/** Ends all of them, with their VMs. */
     @Override
     public void close() {
         started.forEach(WorkerThread::kill);

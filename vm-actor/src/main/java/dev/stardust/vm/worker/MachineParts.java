@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
@@ -31,7 +32,8 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
     List<BlockBackend> disks() throws IOException {
         List<BlockBackend> disks = new ArrayList<>();
         for (DiskFiles files : spec.disks()) {
-            disks.add(opened.add(opener.open(files.layers(), files.readOnly(), events)));
+            VolumeBlockBackend disk = opener.open(files.layers(), files.readOnly(), events);
+            disks.add(opened.add(files.replicated() ? disk.replicated(Path.of(files.delta()).getParent(), events) : disk));
         }
         return disks;
     }

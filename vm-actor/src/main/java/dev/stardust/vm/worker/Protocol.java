@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.MachineStatus;
@@ -29,6 +30,7 @@ final class Protocol {
     static final String SET_TAG = "setTag";
     static final String DESTROY = "destroy";
     static final String SHUTDOWN = "shutdown";
+    static final String FENCE = "fence";
 
     /** The event that tells of a machine's change of phase; its body is a {@link MachineInfo}. */
     static final String MACHINE_EVENT = "machine";
@@ -76,4 +78,7 @@ final class Protocol {
 
     /** Body of {@code shutdown}. */
     record Shutdown(boolean force) {}
+
+    /** Body of {@code fence}: when the worker is to be killed, by {@link DeadManTimer}. */
+    record Fence(long atNs) {}
 }

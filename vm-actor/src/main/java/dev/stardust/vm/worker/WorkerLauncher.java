@@ -9,6 +9,11 @@ public interface WorkerLauncher {
     /** Starts a worker in a folder that is not there yet. It serves its VMs on the socket in that folder some time later. */
     RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException;
 
+    /** Whether a worker can be killed, and its node live on. */
+    default boolean startsProcesses() {
+        return true;
+    }
+
     /** Workers are processes, which outlive the node's. */
     static WorkerLauncher processes() {
         return (settings, folder, use) -> {

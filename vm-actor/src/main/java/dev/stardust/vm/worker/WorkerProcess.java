@@ -80,6 +80,9 @@ final class WorkerProcess {
                 command.add("-D" + WorkerRuntime.ARRIVES + "=true");
             }
         }
+        if (use.fenced()) {
+            command.add("-D" + WorkerRuntime.FENCED + "=true");
+        }
         command.addAll(settings.javaOptions());
         command.add("-cp");
         command.add(settings.classPath());

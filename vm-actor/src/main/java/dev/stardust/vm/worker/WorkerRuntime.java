@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
@@ -36,6 +37,9 @@ public final class WorkerRuntime {
 
     /** The property that tells a worker that the memory of its one VM is not all there. */
     static final String ARRIVES = "stardust.arrives";
+
+    /** The property that tells a worker to make a {@link DeadManTimer}, before it may not any more. */
+    static final String FENCED = "stardust.fenced";
 
     /** A guest that was started has the CPU to itself until then. */
     private static final long READY_DELAY_MS = 50;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -26,6 +27,7 @@ final class WorkerServer implements AutoCloseable {
     private final String build = ProgramFiles.digest(System.getProperty("java.class.path"));
     private final ServerSocketChannel listener;
     private final MachineOps ops;
+    private final DeadManTimer timer = Boolean.getBoolean(WorkerRuntime.FENCED) ? new DeadManTimer() : null;
     private final Set<NodeConnection> connections = ConcurrentHashMap.newKeySet();
     private final CountDownLatch stopped = new CountDownLatch(1);
     private volatile Owner owner;
@@ -118,6 +120,9 @@ final class WorkerServer implements AutoCloseable {
                 throw new WorkerException(WorkerException.Code.BAD_REQUEST, "say hello first");
             } else if (request.op().equals(Protocol.SHUTDOWN)) {
                 shutdown(connection, request);
+            } else if (request.op().equals(Protocol.FENCE) && timer != null) {
+                timer.set(WorkerCodec.fromTree(request.body(), Protocol.Fence.class).atNs());
+                reply(connection, request, WorkerCodec.emptyBody());
             } else {
                 ops.handle(request.op(), request.body()).whenComplete((body, failure) -> {
                     if (failure == null) {

@@ -174,7 +174,7 @@ final class WorkerSyscalls {
                 .allowIf(Syscall.FCHMOD, 1, 0600)
                 // To no address: what is sent goes to who is connected.
                 .allowIf(Syscall.SENDTO, 5, 0)
-                .allow(Syscall.TIMERFD_CREATE, Syscall.TIMERFD_SETTIME)
+                .allow(Syscall.TIMERFD_CREATE, Syscall.TIMERFD_SETTIME, Syscall.TIMER_SETTIME)
                 .allow(
                         Syscall.EVENTFD2,
                         Syscall.EPOLL_CREATE1,

@@ -8,11 +8,18 @@ import java.nio.file.Path;
  * @param only the one VM that it holds, or null for a worker that VMs share
  * @param qemu whether its VMs are processes of QEMU
  * @param spare whether it is for the next VM like that one
+ * @param fenced whether it ends with its host's lease
  */
-public record WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
+public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean fenced) {
+    private static final String FENCED = "f-";
     private static final String STRICT = "strict-";
     private static final String QEMU = "q-";
     private static final String KVM = "w-";
+
+    /** One that lives on whatever becomes of its host's lease. */
+    public WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
+        this(only, qemu, spare, false);
+    }
 
     /** One that is needed now. */
     public WorkerUse(CreateMachine only, boolean qemu) {
@@ -21,8 +28,7 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
 
     /** Whether its VM starts sooner than a worker does, and needs no files but those in its folder. */
     boolean takesSpare() {
-        return only != null
-                && only.base() != null
+        return only != null && !fenced && only.base() != null
                 && !only.arrives()
                 && only.disks().stream()
                         .allMatch(disk -> Path.of(disk.extents()).startsWith(only.folder()));
@@ -42,10 +48,17 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
 
     /** What the names of such workers' folders begin with. */
     String prefix() {
-        if (only != null) {
-            return STRICT;
-        }
-        return qemu ? QEMU : KVM;
+        return (only != null ? STRICT : qemu ? QEMU : KVM) + (fenced ? FENCED : "");
+    }
+
+    /** The same that ends with its host's lease. */
+    WorkerUse behindFence() {
+        return new WorkerUse(only, qemu, spare, true);
+    }
+
+    /** Whether the worker of that name does. */
+    public static boolean isFenced(String worker) {
+        return worker.contains("-" + FENCED);
     }
 
     static boolean isStrict(String worker) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -50,6 +51,7 @@ public final class Workers implements AutoCloseable {
     private final Map<String, Slot> slots = new HashMap<>();
     private final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
     private final WorkersLoop loop = new WorkersLoop();
+    private final WorkerFence fence = new WorkerFence();
     private final String build;
     private boolean closing;
 
@@ -57,6 +59,7 @@ public final class Workers implements AutoCloseable {
     private static final class Slot {
         final boolean strict;
         final boolean qemu;
+        final boolean fenced;
         final CompletableFuture<Void> ready = new CompletableFuture<>();
         final CompletableFuture<Void> gone = new CompletableFuture<>();
         final Map<String, MachineInfo> machines = new HashMap<>();
@@ -82,6 +85,7 @@ public final class Workers implements AutoCloseable {
         Slot(String worker) {
             strict = WorkerUse.isStrict(worker);
             qemu = WorkerUse.isOfQemu(worker);
+            fenced = WorkerUse.isFenced(worker);
         }
 
         int load() {
@@ -117,21 +121,42 @@ public final class Workers implements AutoCloseable {
      * @param strict whether the worker may hold no other VM
      */
     public CompletionStage<RemoteMachine> create(CreateMachine spec, boolean strict) {
-        return make(Protocol.CREATE, spec, strict);
+        return create(spec, strict, null);
+    }
+
+    /**
+     * As the other.
+     *
+     * @param permit null, or for a worker that ends with the host's lease: asked once that will, and fails if the VM may not be here
+     */
+    public CompletionStage<RemoteMachine> create(CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
+        return make(Protocol.CREATE, spec, strict, permit);
     }
 
     /** As {@link #create}, and lets it run: in one request, since each costs as much time as some of the building. */
     public CompletionStage<RemoteMachine> start(CreateMachine spec, boolean strict) {
-        return make(Protocol.START, spec, strict);
+        return start(spec, strict, null);
     }
 
-    private CompletionStage<RemoteMachine> make(String op, CreateMachine spec, boolean strict) {
+    /** As the other, with a permit as {@link #create} takes it. */
+    public CompletionStage<RemoteMachine> start(CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
+        return make(Protocol.START, spec, strict, permit);
+    }
+
+    /** Has the kernel kill the workers of VMs with permits at that time of a {@link DeadManTimer}; completes when all have heard it. */
+    public CompletionStage<Void> fence(long atNs) {
+        return call(() -> fence.move(atNs, slots.values().stream()
+                .filter(slot -> slot.fenced && (slot.found || slot.ready.isDone()))
+                .map(slot -> slot.handle)));
+    }
+
+    private CompletionStage<RemoteMachine> make(String op, CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
         return call(() -> {
             if (machines.containsKey(spec.vm())) {
                 throw new WorkerException(
                         WorkerException.Code.CONFLICT, "VM " + spec.vm() + " runs on this host already");
             }
-            WorkerUse use = WorkerUse.of(spec, strict);
+            WorkerUse use = permit == null ? WorkerUse.of(spec, strict) : WorkerUse.of(spec, strict).behindFence();
             Slot slot = strict ? slotOfItsOwn(use) : slotWithRoom(use);
             slot.creating++;
             if (!strict && !hasRoom(slot)) {
@@ -139,8 +164,11 @@ public final class Workers implements AutoCloseable {
             } else if (use.takesSpare()) {
                 loop.later(SPARE_DELAY, () -> keepSpare(use));
             }
-            return slot.ready
-                    .thenCompose(ready -> slot.handle.request(op, spec))
+            // In this order: a worker that lives after it was armed proves that the lease has not ended since.
+            CompletableFuture<?> allowed = permit == null
+                    ? slot.ready
+                    : slot.ready.thenComposeAsync(ready -> fence.arm(slot.handle), loop).thenCompose(armed -> permit.get());
+            return allowed.thenCompose(ready -> slot.handle.request(op, spec))
                     .handleAsync((reply, failure) -> created(slot, spec, failure), loop);
         });
     }
@@ -336,7 +364,7 @@ public final class Workers implements AutoCloseable {
 
     private Slot slotWithRoom(WorkerUse use) {
         return slots.values().stream()
-                .filter(slot -> slot.qemu == use.qemu() && hasRoom(slot))
+                .filter(slot -> slot.qemu == use.qemu() && slot.fenced == use.fenced() && hasRoom(slot))
                 .max(Comparator.comparingInt(Slot::load))
                 .orElseGet(() -> spawn(use));
     }
@@ -422,7 +450,7 @@ public final class Workers implements AutoCloseable {
                 && (slot.strict
                         || slot.retired
                         || slots.values().stream()
-                                .anyMatch(other -> other != slot && other.qemu == slot.qemu && hasRoom(other)))) {
+                                .anyMatch(other -> other != slot && other.qemu == slot.qemu && other.fenced == slot.fenced && hasRoom(other)))) {
             WorkersLoop.unattended(end(slot, false));
         }
     }
@@ -528,7 +556,8 @@ public final class Workers implements AutoCloseable {
         }
 
         @Override
-        public void died(WorkerHandle worker, String reason) {
+        public void died(WorkerHandle worker, String how) {
+ String reason = fence.death(worker.id(), how);
             String logTail = WorkerProcess.logTail(worker.folder());
             slots.remove(worker.id());
             if (!slot.ending) {

@@ -152,14 +152,14 @@ class VmActorTest {
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STOPPED, "");
         ActorRef<VmActor.Command> vm = kit.spawn(VmActor.resume(host, parent.ref(), record, VmState.STOPPED, null));
         ResolvedSpec other = SPEC.on(Hypervisor.QEMU);
-        vm.tell(new VmActor.RunAs(other, true, answers::add));
+        vm.tell(new VmActor.RunAs(other, true, false, answers::add));
         take(host.saves).complete(null);
         assertTrue(take(host.unmade), "its disks are to be fresh");
         host.boot.complete(null);
         assertEquals(VmReply.done("vm"), take(answers));
         take(host.saves).complete(null);
 
-        vm.tell(new VmActor.RunAs(other, false, answers::add));
+        vm.tell(new VmActor.RunAs(other, false, false, answers::add));
         assertEquals(VmReply.done("vm"), take(answers));
         assertNothing(host.saves);
     }

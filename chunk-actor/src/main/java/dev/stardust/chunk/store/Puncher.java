@@ -1,0 +1,87 @@
+package dev.stardust.chunk.store;
+
+import java.util.BitSet;
+import java.io.IOException;
+import java.util.stream.IntStream;
+import java.io.InterruptedIOException;
+import java.util.List;
+/**
+ * Gives the space of untouched chunks back by holes in their segments. No chunk changes its place, so workers read on by their maps.
+ * A crash at any point leaves dead chunks, and loses none.
+ */
+final class Puncher {
+    private final ChunkStore store;
+    private final ChunkIndex index;
+    private final SegmentLedger ledger;
+    private long liveBytes;
+    private long freedBytes;
+    private int removedSegments;
+
+    Puncher(ChunkStore store, ChunkIndex index, SegmentLedger ledger) {
+        this.store = store;
+        this.index = index;
+        this.ledger = ledger;
+    }
+
+    SweepReport punch() throws IOException {
+        List<Integer> numbers = store.segmentNumbers();
+        for (int number : numbers) {
+            if (Thread.interrupted()) {
+                throw new InterruptedIOException("the collection was interrupted; what it freed so far stays free");
+            }
+            if (!ledger.isActive(number) || closed(number)) {
+                punch(number);
+            }
+        }
+        return new SweepReport(liveBytes, freedBytes, freedBytes, removedSegments, 0);
+    }
+
+    /** The segment that is written is ended if it has something dead; on a full disk its dead end is cut off. */
+    private boolean closed(int number) throws IOException {
+        SegmentIndex records = store.records(number);
+        if (IntStream.range(0, records.count()).allMatch(i -> index.isTouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i))))) {
+            liveBytes += records.storedBytes();
+            return false;
+        }
+        try {
+            store.roll();
+            return true;
+        } catch (DiskFullException e) {
+            freedBytes += store.cutTail();
+            return false;
+        }
+    }
+
+    private void punch(int number) throws IOException {
+        SegmentIndex records = store.records(number);
+        NativeFile file = ledger.segments().file(number).file();
+        BitSet dead = new BitSet();
+        long rawBytes = 0;
+        long storedBytes = 0;
+        for (int i = 0; i < records.count(); i++) {
+            if (index.removeUntouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i)))) {
+                dead.set(i);
+                SegmentFormat.Header head = RecordReader.local().header(file, records.offset(i));
+                rawBytes += head == null ? 0 : head.rawLength();
+                storedBytes += head == null ? 0 : head.storedLength();
+            }
+        }
+        liveBytes += records.storedBytes() - storedBytes;
+        freedBytes += storedBytes;
+        if (dead.cardinality() == records.count()) {
+            store.removeSegment(number, records);
+            removedSegments++;
+        } else if (!dead.isEmpty()) {
+            // Heads first: one that a crash left before a hole would tell of a chunk that is not there.
+            for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
+                file.punchHole(records.offset(i), SegmentFormat.RECORD_HEADER_BYTES);
+            }
+            file.sync();
+            for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(dead.nextClearBit(i))) {
+                int last = dead.nextClearBit(i) - 1;
+                file.punchHole(records.offset(i), records.offset(last) + records.recordBytes(last) - records.offset(i));
+            }
+            ledger.thinned(number, records.without(dead, rawBytes, storedBytes), rawBytes, storedBytes);
+        }
+    }
+}

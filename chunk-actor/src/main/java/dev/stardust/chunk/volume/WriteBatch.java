@@ -1,0 +1,134 @@
+package dev.stardust.chunk.volume;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import dev.stardust.chunk.chunk.Blake3;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import java.util.Deque;
+import dev.stardust.chunk.chunk.FastCdc;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.store.UnsupportedVersionException;
+/**
+ * Writes to a disk, in their order: as a file that a worker makes, and as chunks. Little-endian.
+ *
+ * <pre>
+ *  a write                                   the chunk that names a batch
+ *   0  offset in the disk                     0  magic "SDWRITES"
+ *   8  length                                 8  version, 1
+ *  16  magic "DATA", then so many bytes;     12  number of chunks n
+ *      or "ZERO"                             16  id of the batch before, or zeros
+ *                                            48  n ids of the chunks that hold the writes
+ * </pre>
+ *
+ * @param previous {@link ChunkId#ZERO} if there is none
+ */
+public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
+    /** Of a write, before its data. */
+    public static final int HEAD_BYTES = 20;
+
+    /** No batch is longer. */
+    public static final int MOST_BYTES = 64 << 20;
+
+    private static final long MAGIC = 0x5345544952574453L;
+    private static final int VERSION = 1;
+    private static final int DATA = 0x41544144;
+    private static final int ZERO = 0x4F52455A;
+    private static final int PREVIOUS_AT = 16;
+    private static final int IDS_AT = 48;
+    private static final int PIECE_BYTES = FastCdc.MAX_CHUNK_BYTES;
+
+    /** Puts what comes before a write's data, or all of one of zeros. */
+    public static void putHead(ByteBuffer head, long offset, long length, boolean zeros) {
+        head.putLong(0, offset).putLong(8, length).putInt(16, zeros ? ZERO : DATA);
+    }
+
+    /** Makes chunks of a file of writes; gives the batch's id. Durable after the sink's next sync. */
+    public static ChunkId store(InputStream writes, ChunkId previous, ChunkSink sink) throws IOException {
+        List<ChunkId> ids = new ArrayList<>();
+        ByteBuffer piece = ByteBuffer.allocateDirect(PIECE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        for (byte[] bytes = writes.readNBytes(PIECE_BYTES); bytes.length > 0; bytes = writes.readNBytes(PIECE_BYTES)) {
+            if (ids.size() == MOST_BYTES / PIECE_BYTES) {
+                throw new IOException("a batch of writes has at most " + MOST_BYTES + " bytes");
+            }
+            ids.add(put(piece.clear().put(bytes).flip(), sink));
+        }
+        piece.clear().putLong(0, MAGIC).putInt(8, VERSION).putInt(12, ids.size());
+        previous.put(piece, PREVIOUS_AT);
+        for (int i = 0; i < ids.size(); i++) {
+            ids.get(i).put(piece, IDS_AT + i * ChunkId.BYTES);
+        }
+        return put(piece.limit(IDS_AT + ids.size() * ChunkId.BYTES), sink);
+    }
+
+    private static ChunkId put(ByteBuffer bytes, ChunkSink sink) throws IOException {
+        ChunkId id = Blake3.hash(bytes);
+        sink.put(id, bytes);
+        return id;
+    }
+
+    /** Reads the chunk that names one. */
+    public static WriteBatch read(ChunkId id, ChunkSource source) throws IOException {
+        ByteBuffer bytes = ByteBuffer.wrap(source.fetch(id)).order(ByteOrder.LITTLE_ENDIAN);
+        if (bytes.limit() < IDS_AT || bytes.getLong(0) != MAGIC) {
+            throw new CorruptChunkException("chunk " + id + " is no batch of writes");
+        }
+        UnsupportedVersionException.check("the batch " + id, bytes.getInt(8), VERSION);
+        if (bytes.limit() != IDS_AT + (long) bytes.getInt(12) * ChunkId.BYTES) {
+            throw new CorruptChunkException("the batch " + id + " contradicts itself");
+        }
+        List<ChunkId> ids = new ArrayList<>();
+        for (int at = IDS_AT; at < bytes.limit(); at += ChunkId.BYTES) {
+            ids.add(ChunkId.get(bytes, at));
+        }
+        return new WriteBatch(ChunkId.get(bytes, PREVIOUS_AT), ids);
+    }
+
+    /** The batches after {@code since} up to {@code head} by their ids, the oldest first. */
+    public static List<Map.Entry<ChunkId, WriteBatch>> chain(ChunkId since, ChunkId head, ChunkSource source) throws IOException {
+        Deque<Map.Entry<ChunkId, WriteBatch>> all = new ArrayDeque<>();
+        for (ChunkId id = head; !id.equals(since); id = all.getFirst().getValue().previous()) {
+            all.addFirst(Map.entry(id, read(id, source)));
+        }
+        return List.copyOf(all);
+    }
+
+    /** Makes its writes. */
+    public void replay(ChunkSource source, Volume disk) throws IOException {
+        ByteArrayOutputStream all = new ByteArrayOutputStream();
+        for (ChunkId id : chunks) {
+            all.write(source.fetch(id));
+        }
+        ByteBuffer writes = ByteBuffer.wrap(all.toByteArray()).order(ByteOrder.LITTLE_ENDIAN);
+        NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
+        while (writes.hasRemaining()) {
+            if (writes.remaining() < HEAD_BYTES) {
+                throw new CorruptChunkException("a batch ends amid a write");
+            }
+            long offset = writes.getLong();
+            long length = writes.getLong();
+            int kind = writes.getInt();
+            if (offset < 0 || length < 0 || length > disk.sizeBytes() - offset || (kind != ZERO && (kind != DATA || length > writes.remaining()))) {
+                throw new CorruptChunkException("a batch has a write of " + length + " bytes at " + offset + " that cannot be");
+            }
+            if (kind == ZERO) {
+                disk.zero(offset, length);
+            }
+            for (long done = 0; kind == DATA && done < length; done += PIECE_BYTES) {
+                int n = (int) Math.min(PIECE_BYTES, length - done);
+                NativeBuffer.copy(writes.array(), writes.position(), piece.address(), n);
+                writes.position(writes.position() + n);
+                disk.write(offset + done, piece.address(), n);
+            }
+        }
+    }
+}

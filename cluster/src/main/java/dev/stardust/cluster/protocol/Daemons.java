@@ -1,0 +1,41 @@
+package dev.stardust.cluster.protocol;
+
+import java.util.concurrent.Executors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ThreadFactory;
+/** Threads that keep no process from ending. */
+public final class Daemons {
+    private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
+
+    private Daemons() {}
+
+    /** Makes them with that name. */
+    public static ThreadFactory named(String name) {
+        return task -> {
+            Thread thread = new Thread(task, name);
+            thread.setDaemon(true);
+            return thread;
+        };
+    }
+
+    /** One, for tasks in their order. */
+    public static ScheduledExecutorService one(String name) {
+        return Executors.newSingleThreadScheduledExecutor(named(name));
+    }
+
+    /** Has a task done again and again, also after it has failed. */
+    public static void every(ScheduledExecutorService thread, long ms, String what, Runnable task) {
+        var unused = thread.scheduleWithFixedDelay(() -> {
+            try {
+                task.run();
+            } catch (RuntimeException e) {
+                if (!thread.isShutdown()) {
+                    LOG.info("{} has to wait: {}", what, Causes.text(e));
+                }
+            }
+        }, ms, ms, TimeUnit.MILLISECONDS);
+    }
+}

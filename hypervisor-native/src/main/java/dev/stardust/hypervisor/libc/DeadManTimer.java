@@ -1,0 +1,62 @@
+package dev.stardust.hypervisor.libc;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.lang.ref.Reference;
+/**
+ * A timer of the kernel that kills this process, also one that is stopped or starved (timer_create(2)). Its clock goes on while the
+ * machine sleeps.
+ */
+public final class DeadManTimer {
+    /** A time at which it never goes off. */
+    public static final long NEVER = 0;
+
+    private static final int TIMER_CREATE = 222;
+    private static final int TIMER_SETTIME = 223;
+    private static final int CLOCK_GETTIME = 228;
+    private static final int CLOCK_BOOTTIME = 7;
+    private static final int TIMER_ABSTIME = 1;
+    private static final int SIGKILL = 9;
+    private static final long SECOND_NS = 1_000_000_000;
+
+    /** {@code struct sigevent}: its signal at 8; at 12 SIGEV_SIGNAL, which is 0. */
+    private static final int SIGEVENT_BYTES = 64;
+
+    private static final int SIGNAL_AT = 8;
+
+    /** {@code struct itimerspec}: two of {@code struct timespec}, the interval and the expiry. */
+    private static final int TIMESPEC_BYTES = 16;
+
+    private final int id;
+
+    /** One that is not set. */
+    public DeadManTimer() {
+        ByteBuffer event = struct(SIGEVENT_BYTES + Integer.BYTES).putInt(SIGNAL_AT, SIGKILL);
+        long at = Libc.address(event);
+        Libc.check(Libc.C.syscall(TIMER_CREATE, CLOCK_BOOTTIME, at, at + SIGEVENT_BYTES, 0, 0, 0), "timer_create");
+        id = event.getInt(SIGEVENT_BYTES);
+    }
+
+    /** The time by its clock, the same in all processes. */
+    public static long nowNs() {
+        ByteBuffer time = struct(TIMESPEC_BYTES);
+        Libc.check(Libc.C.syscall(CLOCK_GETTIME, CLOCK_BOOTTIME, Libc.address(time), 0, 0, 0, 0), "clock_gettime");
+        return time.getLong(0) * SECOND_NS + time.getLong(Long.BYTES);
+    }
+
+    /** Goes off at that time, at once if it has passed, and not when it was to before. */
+    public void set(long atNs) {
+        ByteBuffer times = struct(2 * TIMESPEC_BYTES)
+                .putLong(TIMESPEC_BYTES, atNs / SECOND_NS)
+                .putLong(TIMESPEC_BYTES + Long.BYTES, atNs % SECOND_NS);
+        try {
+            Libc.check(Libc.C.syscall(TIMER_SETTIME, id, TIMER_ABSTIME, Libc.address(times), 0, 0, 0), "timer_settime");
+        } finally {
+            Reference.reachabilityFence(times);
+        }
+    }
+
+    private static ByteBuffer struct(int bytes) {
+        return ByteBuffer.allocateDirect(bytes).order(ByteOrder.nativeOrder());
+    }
+}

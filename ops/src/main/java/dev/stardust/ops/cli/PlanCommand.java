@@ -1,0 +1,28 @@
+package dev.stardust.ops.cli;
+
+import picocli.CommandLine.Command;
+import dev.stardust.ops.resource.Deployments;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import java.nio.file.Path;
+import java.io.PrintWriter;
+import dev.stardust.ops.resource.Deployments.Plan;
+@Command(name = "plan", mixinStandardHelpOptions = true, description = "Shows what deploying a file would do, and keeps that for an hour for 'deploy --plan'.")
+final class PlanCommand extends AskCommand<Plan> {
+    @Mixin
+    private FileOptions options;
+
+    @Parameters(paramLabel = "FILE", description = "the file; - for standard input")
+    private Path file;
+
+    @Override
+    Plan ask(ApiClient client) {
+        return ApiClient.read(DeployCommand.upload(client, file, SavedText.read(file), Deployments.KEEP_PLAN, options.query()), Plan.class);
+    }
+
+    @Override
+    void show(PrintWriter out, Plan plan) {
+        DeployCommand.changes(plan).print(out);
+        out.println("to do just this: stardust deploy --plan " + plan.id());
+    }
+}

@@ -1,0 +1,68 @@
+package dev.stardust.ops.member;
+
+import java.util.ArrayDeque;
+import dev.stardust.scheduler.host.Caretaker;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.scheduler.collect.Collector;
+import java.util.Deque;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.scheduler.collect.HostCollection;
+import java.io.IOException;
+import java.nio.file.Path;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.vm.worker.Workers;
+/** The parts of a node by which the cluster looks after itself. */
+public final class Keepers implements AutoCloseable {
+    private final EventLog events;
+    private final Fence fence;
+    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+    private HostCollection collection;
+    private Collector collector;
+
+    /** @param fences whether workers are processes of Linux */
+    Keepers(String host, Path data, Catalog catalog, Workers workers, boolean fences) throws IOException {
+        events = new EventLog(data.resolve("events.log"), System::currentTimeMillis);
+        fence = fences ? new Fence(host, catalog, workers) : null;
+    }
+
+    Fence fence() {
+        return fence;
+    }
+
+    /** Before the actors. */
+    void serve(RaftRegistry registry, ChunkNode chunks, Path data) {
+        collection = new HostCollection(registry, chunks, data);
+        opened.push(collection);
+    }
+
+    /** Once there are actors. */
+    void begin(Member member) {
+        if (fence != null) {
+            fence.watch(() -> member.registry().voters().size());
+            opened.push(fence);
+        }
+        opened.push(new Caretaker(member.identity().hostId(), member.catalog(), member.hostDesk(), events));
+        collector = new Collector(member.registry(), member.catalog(), member.hosts(), events);
+        opened.push(collector);
+    }
+
+    public EventLog events() {
+        return events;
+    }
+
+    public Collector collector() {
+        return collector;
+    }
+
+    HostCollection collection() {
+        return collection;
+    }
+
+    @Override
+    public void close() {
+        Member.closeAll(opened);
+        events.close();
+    }
+}

@@ -1,0 +1,161 @@
+package dev.stardust.ops.routes;
+
+import java.util.ArrayList;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.stream.Collectors;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Job;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Named;
+import java.util.NavigableMap;
+import java.util.Objects;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Quota;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.ops.api.Routes;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.function.Supplier;
+import java.util.TreeMap;
+import dev.stardust.ops.resource.Deployments.Limits;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.Version;
+import dev.stardust.ops.resource.Deployments.Summary;
+import dev.stardust.ops.resource.Vms.Vm;
+/** Deployments that are there: their files, numbers and limits. */
+final class HistoryRoutes {
+    private final Supplier<Member> node;
+    private final VmRoutes vms;
+    private final DeploymentRoutes deployments;
+
+    HistoryRoutes(Supplier<Member> node, VmRoutes vms, DeploymentRoutes deployments) {
+        this.node = node;
+        this.vms = vms;
+        this.deployments = deployments;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Deployments.LIST, call -> list())
+                .on(Deployments.GET, call -> get(call.word("deployment")))
+                .on(Deployments.SCALE, call -> scale(call.word("deployment"), call.body().counts(), call.job()))
+                .on(Deployments.ROLL_BACK, call -> rollBack(call.word("deployment"), call.body().revision(), call.job()))
+                .on(Deployments.QUOTA, call -> limit(call.word("deployment"), call.body()))
+                .on(Deployments.REMOVE, call -> remove(call.word("deployment"), call.is("force")));
+    }
+
+    private CompletionStage<Summary[]> list() {
+        return vms.list().thenApply(all -> {
+            Picture picture = node.get().catalog().now();
+            Map<String, List<Vm>> byName = Stream.of(all).collect(Collectors.groupingBy(Vm::deployment));
+            return picture.all(Kind.DEPLOYMENTS).keySet().stream()
+                    .map(name -> {
+                        List<Vm> its = byName.getOrDefault(name, List.of());
+                        return new Summary(name, its.size(), (int) its.stream().filter(vm -> vm.state().equals("running")).count(),
+                                its.stream().mapToLong(Vm::memoryMib).sum(),
+                                Revision.all(picture, name).keySet().stream().max(Integer::compare).orElse(0));
+                    })
+                    .toArray(Summary[]::new);
+        });
+    }
+
+    private CompletionStage<Deployments.Details> get(String name) {
+        return vms.list().thenApply(all -> {
+            Picture picture = node.get().catalog().now();
+            picture.require(Kind.DEPLOYMENTS, "deployment", name);
+            List<Version> history = new ArrayList<>();
+            Revision.all(picture, name).forEach((number, file) -> history.add(new Version(number, file.made(), file.note(), file.counts(), file.packed() == null ? null : file.text())));
+            return new Deployments.Details(name, of(name, all), history, limits(picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0))));
+        });
+    }
+
+    private static List<Vm> of(String deployment, Vm[] all) {
+        return Stream.of(all).filter(vm -> vm.deployment().equals(deployment)).toList();
+    }
+
+    private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
+        return node.get().catalog().current().thenApply(picture -> {
+            picture.require(Kind.DEPLOYMENTS, "deployment", name);
+            picture.requireUpgraded();
+            NavigableMap<Integer, Revision> all = Revision.all(picture, name);
+            if (all.isEmpty()) {
+                throw new ClusterException(ErrorCode.REFUSED, "an older Stardust has kept no file of " + name + ": deploy it once more");
+            }
+            return all;
+        });
+    }
+
+    private CompletionStage<Plan> scale(String name, Map<String, Integer> counts, Job job) {
+        if (counts == null || counts.isEmpty() || counts.values().stream().anyMatch(Objects::isNull)) {
+            throw new ClusterException(ErrorCode.USAGE, "the request needs 'counts', a number for each name");
+        }
+        return history(name).thenCompose(all -> {
+            Revision last = all.lastEntry().getValue();
+            Map<String, Integer> both = new TreeMap<>(last.counts());
+            both.putAll(counts);
+            return again(last, both, "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""), job);
+        });
+    }
+
+    private CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
+        return history(name).thenCompose(all -> {
+            Integer wanted = number == null ? all.lowerKey(all.lastKey()) : number;
+            if (wanted == null || !all.containsKey(wanted)) {
+                throw new ClusterException(ErrorCode.NOT_FOUND, name + " has no " + (number == null ? "earlier revision" : "revision " + number)
+                        + ": see 'stardust deployment history " + name + "'");
+            }
+            return again(all.get(wanted), all.get(wanted).counts(), "rollback to " + wanted, job);
+        });
+    }
+
+    private CompletionStage<Plan> again(Revision file, Map<String, Integer> counts, String note, Job job) {
+        return deployments.deploy(file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, job);
+    }
+
+    private CompletionStage<Limits> limit(String name, Limits wanted) {
+        Names.require("a deployment", name);
+        if ((wanted.vms() != null && wanted.vms() < 0) || (wanted.memoryMib() != null && wanted.memoryMib() < 0)) {
+            throw new ClusterException(ErrorCode.USAGE, "a limit is above 0, or 0 for none");
+        }
+        return node.get().catalog().change("limiting " + name, picture -> {
+            picture.requireUpgraded();
+            Quota before = picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
+            Quota quota = new Quota(Objects.requireNonNullElse(wanted.vms(), before.vms()), Objects.requireNonNullElse(wanted.memoryMib(), before.memoryMib()));
+            Op write = quota.equals(new Quota(0, 0)) ? Kind.QUOTAS.delete(name) : Kind.QUOTAS.put(name, quota);
+            return new Change<>(List.of(picture.unchanged(Kind.QUOTAS, name)), quota.equals(before) ? List.of() : List.of(write), limits(quota));
+        });
+    }
+
+    private static Limits limits(Quota quota) {
+        return new Limits(quota.vms(), quota.memoryMib());
+    }
+
+    /** None goes unless all may. */
+    private CompletionStage<Named> remove(String name, boolean force) {
+        return get(name)
+                .thenCompose(details -> {
+                    details.vms().stream()
+                            .filter(vm -> !force && !Set.of("stopped", "ended", "failed").contains(vm.state()))
+                            .findFirst()
+                            .ifPresent(vm -> {
+                                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm.name() + " of " + name + " is " + vm.state() + ": stop its VMs first, or add --force");
+                            });
+                    return CompletableFuture.allOf(details.vms().stream().map(vm -> vms.remove(vm.name(), force).toCompletableFuture()).toArray(CompletableFuture[]::new));
+                })
+                .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
+                    if (picture.vms().values().stream().anyMatch(vm -> vm.deployment().equals(name))) {
+                        throw new ClusterException(ErrorCode.CONFLICT, name + " was deployed again meanwhile");
+                    }
+                    List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name)));
+                    Revision.all(picture, name).keySet().forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
+                    return new Change<>(List.of(picture.unchanged(Kind.DEPLOYMENTS, name)), then, new Named(name));
+                }));
+    }
+}

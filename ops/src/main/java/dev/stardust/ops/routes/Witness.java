@@ -1,0 +1,71 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.cluster.protocol.Causes;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.cluster.event.EventLog;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.regex.Matcher;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Operation;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import dev.stardust.ops.api.Routes;
+import java.util.function.Supplier;
+import java.util.concurrent.TimeUnit;
+/** Stands around all that changes something: notes who asked, and keeps the chunks that it works with from being freed. */
+final class Witness implements Routes.Around {
+    /** Parts of something that was noted when it began, and what changes nothing. */
+    private static final Pattern UNNOTED = Pattern.compile(
+            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/(peek|backup)");
+
+    /** What names no chunk, and may go on for long. */
+    private static final Pattern UNHELD = Pattern.compile("/prune|/rebalance|/cluster/.*|/uploads.*|/vms/\\{vm}/(migrate|console|sessions|copies).*");
+
+    /** What names chunks that are fetched by further requests. */
+    private static final Pattern FETCHED = Pattern.compile("/bundles|/chunks|/volumes/\\{volume}/export");
+
+    private static final long NEXT_REQUEST_S = 15;
+    private static final Pattern BRACES = Pattern.compile("\\{(\\w+)}");
+
+    private final Supplier<Optional<Member>> node;
+
+    Witness(Supplier<Optional<Member>> node) {
+        this.node = node;
+    }
+
+    @Override
+    public <Q, A> CompletionStage<A> around(Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+        Member member = node.get().orElse(null);
+        if (member == null || operation.method().equals("GET")) {
+            return work.get();
+        }
+        Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches() ? work : () -> noted(member.keepers().events(), operation, call, work);
+        if (UNHELD.matcher(operation.path()).matches()) {
+            return noted.get();
+        }
+        CompletableFuture<Void> held = new CompletableFuture<>();
+        var unused = member.catalog().holding(() -> held);
+        long lingerS = FETCHED.matcher(operation.path()).matches() ? NEXT_REQUEST_S : 0;
+        return noted.get().whenComplete((done, failure) -> held.completeOnTimeout(null, lingerS, TimeUnit.SECONDS));
+    }
+
+    /** Neither bodies nor queries: they may hold secrets. */
+    private static <Q, A> CompletionStage<A> noted(EventLog events, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+        Matcher first = BRACES.matcher(operation.path());
+        String name = first.find() && !call.all(first.group(1)).isEmpty()
+                ? call.word(first.group(1))
+                : call.body() instanceof JsonNode vm ? vm.path("name").asText("") : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
+        String asked = operation.method() + " " + BRACES.matcher(operation.path())
+                .replaceAll(word -> Matcher.quoteReplacement(call.all(word.group(1)).stream().findFirst().orElse("")));
+        String by = call.all(ApiServer.ASKER).stream().findFirst().orElse("");
+        events.add("request", name, asked, by);
+        return work.get().whenComplete((done, failure) -> {
+            if (failure != null) {
+                events.add("request", name, asked + " failed: " + Causes.text(failure), by);
+            }
+        });
+    }
+}

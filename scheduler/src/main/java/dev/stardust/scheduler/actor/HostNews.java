@@ -1,0 +1,32 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.event.EventLog;
+import java.util.HashMap;
+import dev.stardust.vm.catalog.HostState;
+import java.util.Map;
+import dev.stardust.vm.catalog.Picture;
+/** Notes as events which hosts have come and gone, while this node leads. */
+final class HostNews {
+    private final EventLog events;
+    private Map<String, HostState> before;
+    private boolean led;
+
+    HostNews(EventLog events) {
+        this.events = events;
+    }
+
+    void tick(Picture picture, boolean leads) {
+        Map<String, HostState> now = new HashMap<>();
+        picture.hosts().keySet().forEach(host -> now.put(host, picture.stateOf(host)));
+        if (leads && !led) {
+            events.add("cluster", "", "this host leads");
+        }
+        now.forEach((host, state) -> {
+            if (leads && before != null && state != before.get(host)) {
+                events.add("host", picture.hostName(host), state.words());
+            }
+        });
+        before = now;
+        led = leads;
+    }
+}

@@ -1,0 +1,209 @@
+package dev.stardust.scheduler.collect;
+
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ClusterSetting;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.cluster.protocol.Daemons;
+import java.time.Duration;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.cluster.membership.Hosts;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.Map;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.vm.catalog.Roots;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.scheduler.collect.HostCollection.Verb;
+import dev.stardust.scheduler.collect.HostCollection.Step;
+import dev.stardust.scheduler.collect.HostCollection.Answer;
+/** Leads collections: when somebody asks, and on the leader a while after something was removed. */
+public final class Collector implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Collector.class);
+    private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
+    private static final long LOOK_MS = 1_000;
+    private static final long ASK_AGAIN_MS = 100;
+
+    /** Imports and the like may take long; one that hangs must not keep space from being freed unnoticed. */
+    private static final long SETTLE_LIMIT_NS = TimeUnit.HOURS.toNanos(2);
+
+    private final Catalog catalog;
+    private final Hosts hosts;
+    private final EventLog events;
+    private final Registry.Watch watch;
+    private final ScheduledExecutorService thread = Daemons.one("collector");
+
+    /** A new leader does not know what was removed before. */
+    private volatile boolean removed = true;
+
+    private long quietSinceNs = System.nanoTime();
+
+    /** Begins to watch. */
+    public Collector(Registry registry, Catalog catalog, Hosts hosts, EventLog events) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.events = events;
+        watch = registry.watch("", event -> {
+            String key = event instanceof WatchEvent.Deleted gone ? gone.key() : event instanceof WatchEvent.Written written ? written.entry().key() : null;
+            if (key != null && Roots.mayNameChunks(key)) {
+                removed = true; // Also what is written may take another's place.
+            }
+        });
+        Daemons.every(thread, LOOK_MS, "the collection", this::look);
+    }
+
+    private void look() {
+        Picture picture = catalog.now();
+        long afterMs = ClusterSetting.COLLECT_AFTER.ms(picture);
+        if (!removed || catalog.leaderTerm().isEmpty() || !ClusterSetting.COLLECT.isOn(picture)
+                || System.nanoTime() - quietSinceNs < TimeUnit.MILLISECONDS.toNanos(afterMs)) {
+            return;
+        }
+        removed = false;
+        try {
+            collect(afterMs);
+        } catch (RuntimeException e) {
+            removed = true;
+            if (!thread.isShutdown()) {
+                LOG.info("no space was given back: {}", Causes.text(e));
+                events.add("cluster", "", "no space was given back: " + Causes.text(e));
+            }
+        } finally {
+            quietSinceNs = System.nanoTime();
+        }
+    }
+
+    /**
+     * Frees what nothing needs; blocks.
+     *
+     * @param graceMs what is used during so long stays in any case
+     * @return bytes by the names of hosts
+     */
+    public Map<String, Long> collect(long graceMs) {
+        Picture picture = catalog.current().toCompletableFuture().join();
+        requireAll(picture);
+        Round round = new Round(UUID.randomUUID().toString(), picture);
+        try {
+            Map<String, Long> freed = round.run(graceMs);
+            long bytes = freed.values().stream().mapToLong(Long::longValue).sum();
+            if (bytes > 0) {
+                events.add("cluster", "", "gave back " + (bytes >> 20) + " MiB that nothing needed");
+            }
+            return freed;
+        } finally {
+            picture.hosts().keySet().forEach(host -> round.ask(host, Verb.END, 0, List.of()));
+        }
+    }
+
+    /** Only its own node knows what a host's VMs lie on. */
+    private static void requireAll(Picture picture) {
+        picture.hosts().forEach((host, entry) -> {
+            if (!picture.living().contains(host)) {
+                throw new ClusterException(ErrorCode.REFUSED, "host " + entry.name() + " " + picture.stateOf(host).words()
+                        + ", and may need any chunk: start it or 'stardust node rm' it first");
+            }
+            if (entry.level() != HostEntry.LEVEL) {
+                throw new ClusterException(ErrorCode.REFUSED, "host " + entry.name() + " runs another version of Stardust: end the upgrade first");
+            }
+        });
+    }
+
+    private final class Round {
+        private final String id;
+        private final Picture picture;
+
+        Round(String id, Picture picture) {
+            this.id = id;
+            this.picture = picture;
+        }
+
+        Map<String, Long> run(long graceMs) {
+            Set<String> all = picture.hosts().keySet();
+            all.forEach(host -> step(host, Verb.BEGIN, 0, List.of()));
+            // Only now: work that began on one host before another had begun may have found chunks there unnoticed.
+            all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
+            sleep(graceMs);
+            long endNs = System.nanoTime() + SETTLE_LIMIT_NS;
+            for (String host : all) {
+                while (!step(host, Verb.SETTLE, 0, List.of()).done()) {
+                    if (System.nanoTime() - endNs > 0) {
+                        throw new ClusterException(ErrorCode.TIMEOUT, "host " + picture.hostName(host) + " has been busy with an import or the like for hours");
+                    }
+                    sleep(ASK_AGAIN_MS);
+                }
+            }
+            List<String> roots = told(all);
+            for (String host : all) {
+                for (int from = 0; from < roots.size(); from += HostCollection.PAGE) {
+                    step(host, Verb.KEEP, 0, List.copyOf(roots.subList(from, Math.min(roots.size(), from + HostCollection.PAGE))));
+                }
+                step(host, Verb.MARK, 0, List.of());
+            }
+            // No host frees anything while another may still read the manifests that it holds.
+            all.forEach(host -> awaited(host, Verb.MARK));
+            all.forEach(host -> step(host, Verb.FREE, 0, List.of()));
+            Map<String, Long> freed = new TreeMap<>();
+            all.forEach(host -> freed.put(picture.hostName(host), awaited(host, Verb.FREE).freedBytes()));
+            return freed;
+        }
+
+        private Answer awaited(String host, Verb verb) {
+            Answer answer = step(host, verb, 0, List.of());
+            while (!answer.done()) {
+                sleep(ASK_AGAIN_MS);
+                answer = step(host, verb, 0, List.of());
+            }
+            return answer;
+        }
+
+        private List<String> told(Set<String> all) {
+            Set<String> roots = new TreeSet<>();
+            for (String host : all) {
+                Answer page = Answer.of(false);
+                for (int from = 0; !page.done(); from += HostCollection.PAGE) {
+                    page = step(host, Verb.TELL, from, List.of());
+                    roots.addAll(page.roots());
+                }
+            }
+            return List.copyOf(roots);
+        }
+
+        private Answer step(String host, Verb verb, int from, List<String> roots) {
+            Answer answer = ask(host, verb, from, roots).toCompletableFuture().join();
+            if (!answer.error().isEmpty()) {
+                throw new ClusterException(ErrorCode.REFUSED, "host " + picture.hostName(host) + ": " + answer.error());
+            }
+            return answer;
+        }
+
+        CompletionStage<Answer> ask(String host, Verb verb, int from, List<String> roots) {
+            return hosts.<Step, Answer>ask(host, HostCollection.NAME, STEP_TIMEOUT, "giving space back", told -> new Step(id, verb, from, roots, told));
+        }
+    }
+
+    private static void sleep(long ms) {
+        try {
+            Thread.sleep(ms);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ClusterException(ErrorCode.REFUSED, "the node ends");
+        }
+    }
+
+    @Override
+    public void close() {
+        watch.close();
+        thread.shutdownNow();
+    }
+}

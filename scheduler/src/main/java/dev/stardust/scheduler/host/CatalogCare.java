@@ -1,0 +1,78 @@
+package dev.stardust.scheduler.host;
+
+import dev.stardust.vm.actor.Care;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.vm.catalog.Kind;
+import java.util.Optional;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.spec.Rules;
+import java.util.function.Supplier;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+/**
+ * The rules of a host's VMs as the registry has them.
+ *
+ * @param fence null where workers cannot have one
+ */
+public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog events) implements Care {
+    /** The VM's entry, if it is the one that is here, or on its way to here. */
+    private Optional<VmEntry> entry(VmRecord vm) {
+        Picture picture = catalog.now();
+        return vm.state() == VmState.INCOMING || picture.isAt(vm.name(), host, vm.epoch()) ? picture.find(Kind.VMS, vm.name()) : Optional.empty();
+    }
+
+    @Override
+    public Rules rules(VmRecord vm) {
+        return entry(vm).map(VmEntry::ruled).orElse(Rules.NONE);
+    }
+
+    @Override
+    public CompletionStage<?> learn(VmRecord vm, boolean anew) {
+        return anew && entry(vm).isPresent() ? CompletableFuture.completedStage(null) : catalog.shown();
+    }
+
+    private boolean isGuarded(VmRecord vm) {
+        return fence != null && entry(vm).filter(VmEntry::failsOver).isPresent();
+    }
+
+    @Override
+    public boolean mayStart(VmRecord vm) {
+        return !isGuarded(vm) || fence.allows();
+    }
+
+    @Override
+    public Supplier<CompletionStage<?>> permit(VmRecord vm) {
+        Placement place = catalog.now().placements().get(vm.name());
+        if (vm.state() == VmState.INCOMING) {
+            return isGuarded(vm) ? () -> CompletableFuture.completedStage(null) : null; // The migration's commit decides.
+        }
+        if (place != null && place.epoch() > vm.epoch() && !place.host().equals(host)) {
+            throw elsewhere(vm);
+        }
+        if (!isGuarded(vm)) {
+            return null;
+        }
+        return () -> (fence.isArmed() ? catalog.current() : CompletableFuture.completedStage(catalog.now())).thenAccept(picture -> {
+            if (!picture.isAt(vm.name(), host, vm.epoch())) {
+                throw elsewhere(vm);
+            }
+        });
+    }
+
+    private static ClusterException elsewhere(VmRecord vm) {
+        return new ClusterException(ErrorCode.CONFLICT, "VM " + vm.name() + " was given to another host meanwhile");
+    }
+
+    @Override
+    public void changed(VmView vm) {
+        events.add("vm", vm.name(), vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
+    }
+}

@@ -1,0 +1,167 @@
+package dev.stardust.scheduler.placement;
+
+import java.util.ArrayList;
+import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.cluster.registry.Change;
+import java.util.Comparator;
+import dev.stardust.cluster.registry.Compare;
+import java.time.Duration;
+import dev.stardust.vm.catalog.GuardEntry;
+import java.util.HashMap;
+import java.time.Instant;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import java.util.stream.Stream;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
+/** What becomes of the guarded VMs of hosts that have died. Pure, so a new leader goes on where the last one was. */
+public final class FailoverPlan {
+    /** VMs of one transaction. */
+    private static final int AT_ONCE = 12;
+
+    /**
+     * Of one VM.
+     *
+     * @param to id of the host that starts it, or empty if it has to wait
+     * @param entry what it is there
+     * @param words why it goes there and what it loses, or why it waits
+     */
+    public record Step(String vm, Placement from, String to, VmEntry entry, String words) {}
+
+    private FailoverPlan() {}
+
+    /** A step for each VM that is to run, and has surely been ended with its host's lease. */
+    public static List<Step> of(Picture picture, Instant now) {
+        List<Step> steps = new ArrayList<>();
+        Map<String, Step> looking = new HashMap<>();
+        List<Demand> demands = new ArrayList<>();
+        picture.all(Kind.GUARDS).forEach((vm, guard) -> {
+            if (isDown(picture, vm, guard.place())) {
+                Step step = begun(picture, vm, guard.place(), now);
+                if (step.entry() == null) {
+                    steps.add(step);
+                } else {
+                    looking.put(vm, step);
+                    demands.add(Demand.of(picture, step.entry(), step.entry().spec().needs()));
+                }
+            }
+        });
+        if (demands.isEmpty()) {
+            return steps;
+        }
+        demands.sort(Demand.inTurn(looking.get(demands.get(0).vm()).from().host()));
+        Placer placer = new Placer(HostView.of(picture).stream().filter(host -> picture.isUpgraded(host.id())).toList());
+        for (Demand demand : demands) {
+            Step step = looking.get(demand.vm());
+            Decision decision = placer.place(demand);
+            steps.add(decision instanceof Decision.Placed placed
+                    ? new Step(step.vm(), step.from(), placed.hostId(), step.entry(), step.words())
+                    : waits(step.vm(), step.from(), ((Decision.Refused) decision).message()));
+        }
+        return steps;
+    }
+
+    private static boolean isDown(Picture picture, String vm, Placement place) {
+        return !picture.living().contains(place.host())
+                && picture.find(Kind.FENCED, place.host()).orElse(false)
+                && picture.isAt(vm, place.host(), place.epoch())
+                && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
+    }
+
+    private static Step waits(String vm, Placement from, String why) {
+        return new Step(vm, from, "", null, why);
+    }
+
+    /** With what it begins elsewhere; without an entry if it cannot. */
+    private static Step begun(Picture picture, String vm, Placement from, Instant now) {
+        VmEntry entry = picture.vms().get(vm);
+        if (picture.goingTo(vm).filter(picture.living()::contains).isPresent()) {
+            return waits(vm, from, "its migration has yet to be called off");
+        }
+        for (VolumeMount volume : entry.spec().extras().volumes()) {
+            if (picture.usersOf(volume.name()).size() > 1) {
+                return waits(vm, from, "other VMs have its volume " + volume.name() + " too");
+            }
+            if (volume.replicated() != null && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
+                return waits(vm, from, "its volume " + volume.name() + " has no copy yet");
+            }
+        }
+        String died = "its host " + picture.hostName(from.host()) + " died; it began anew from ";
+        if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
+            boolean volumes = !entry.spec().extras().volumes().isEmpty();
+            return volumes
+                    ? new Step(vm, from, "", entry.with(onCopies(entry.spec().booting(), entry)), died + "its images and the copies of its volumes")
+                    : new Step(vm, from, "", entry, died + "its images");
+        }
+        return picture.all(Kind.SNAPSHOTS).entrySet().stream()
+                .filter(kept -> fits(kept.getValue(), entry))
+                .max(Comparator.comparing(kept -> Instant.parse(kept.getValue().made())))
+                .map(kept -> new Step(vm, from, "", entry.back(onCopies(kept.getValue().back(kept.getKey()), entry), kept.getKey()),
+                        died + "snapshot " + kept.getKey() + ", which loses up to "
+                                + (Math.max(0, Duration.between(Instant.parse(kept.getValue().made()), now).toMinutes()) + 1) + " min of writes"))
+                .orElseGet(() -> waits(vm, from, "its schedule has made no snapshot of it as it is now"));
+    }
+
+    /** One of before the VM was changed would undo that, and one of an earlier VM of its name is another's. */
+    private static boolean fits(SnapshotEntry snapshot, VmEntry vm) {
+        ResolvedSpec kept = snapshot.spec();
+        return Boolean.TRUE.equals(snapshot.scheduled())
+                && vm.at() != null
+                && kept.name().equals(vm.spec().name())
+                && kept.memoryMib() <= vm.spec().memoryMib()
+                && names(kept).equals(names(vm.spec()));
+    }
+
+    private static List<String> names(ResolvedSpec vm) {
+        return vm.extras().volumes().stream().map(VolumeMount::name).toList();
+    }
+
+    /** Replicated volumes are newer than any saved memory. */
+    private static ResolvedSpec onCopies(ResolvedSpec spec, VmEntry wanted) {
+        List<VolumeMount> volumes = new ArrayList<>(spec.extras().volumes());
+        for (int i = 0; i < volumes.size(); i++) {
+            VolumeMount now = wanted.spec().extras().volumes().get(i);
+            if (now.replicated() != null) {
+                volumes.set(i, now.now(null));
+            }
+        }
+        boolean any = volumes.stream().anyMatch(volume -> volume.replicated() != null);
+        return any ? spec.booting().withVolumes(volumes) : spec;
+    }
+
+    /** What gives the first of them their new places, if their hosts are still dead; answers with those. */
+    public static Change<List<Step>> change(Picture picture, List<Step> steps, long term) {
+        List<Step> going = steps.stream().filter(step -> !step.to().isEmpty()).limit(AT_ONCE).toList();
+        List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
+        List<Op> then = new ArrayList<>();
+        for (Step step : going) {
+            String vm = step.vm();
+            String dead = step.from().host();
+            Placement next = new Placement(step.to(), step.from().epoch() + 1);
+            when.add(picture.unchanged(Kind.ALIVE, dead));
+            when.add(picture.unchanged(Kind.FENCED, dead));
+            Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.GUARDS).forEach(kind -> when.add(picture.unchanged(kind, vm)));
+            then.addAll(List.of(
+                    Kind.VMS.put(vm, step.entry()),
+                    Kind.PLACEMENTS.put(vm, next),
+                    Kind.GUARDS.put(vm, new GuardEntry(next, true)),
+                    Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),
+                    Kind.MIGRATIONS.delete(vm),
+                    Kind.BOOKINGS.delete(vm),
+                    Kind.LEFT_BEHIND.put(dead + "/" + vm, Long.toString(step.from().epoch()))));
+            for (VolumeMount volume : step.entry().spec().extras().volumes()) {
+                String origin = picture.find(Kind.VOLUMES, volume.name()).map(VolumeEntry::origin).orElse(null);
+                then.add(Kind.VOLUMES.put(volume.name(), new VolumeEntry(step.to(), volume.sizeMib(), origin)));
+            }
+        }
+        return new Change<>(when, then, going);
+    }
+}

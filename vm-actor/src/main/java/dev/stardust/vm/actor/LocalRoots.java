@@ -1,0 +1,51 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.chunk.volume.ExtentMap;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import dev.stardust.vm.catalog.Roots;
+import java.util.stream.Stream;
+import java.nio.file.NotDirectoryException;
+/** What the VMs and volumes of a host lie on, of which the registry knows only what they began as. */
+public final class LocalRoots {
+    private static final Pattern MAP = Pattern.compile("(.*\\.)?extents(\\.[0-9]+)?");
+
+    private LocalRoots() {}
+
+    /** Adds those of a data folder; fails if one cannot be read. Blocks. */
+    public static void addTo(Roots roots, Path data) throws IOException {
+        VmRecords records = new VmRecords(data.resolve("records"));
+        for (String vm : records.names()) {
+            records.find(vm).ifPresent(record -> roots.add(record.spec(), "VM " + vm));
+        }
+        for (Path owners : List.of(data.resolve("vms"), data.resolve(HostVolumes.FOLDER))) {
+            for (Path owner : list(owners)) {
+                for (Path file : list(owner)) {
+                    if (MAP.matcher(file.getFileName().toString()).matches()) {
+                        add(roots, file, data);
+                    }
+                }
+            }
+        }
+    }
+
+    private static void add(Roots roots, Path map, Path data) throws IOException {
+        try {
+            roots.manifest(ExtentMap.open(map).manifest().hex(), data.relativize(map).toString());
+        } catch (NoSuchFileException e) {
+            // It has gone since.
+        }
+    }
+
+    private static List<Path> list(Path folder) throws IOException {
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.toList();
+        } catch (NoSuchFileException | NotDirectoryException e) {
+            return List.of();
+        }
+    }
+}

@@ -1,0 +1,79 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.hypervisor.machine.MachineStatus;
+import java.util.OptionalLong;
+import dev.stardust.vm.spec.Rules;
+/** What brings a VM back that has ended: its rules, or its guest's own wish to boot again. Of {@link VmActor}, on its thread. */
+final class VmRevival {
+    private static final String BOOT = BootId.current();
+
+    private final Care care;
+
+    /** Whether the agent in its guest has answered in this life: a guest that resets before that would do so for ever. */
+    private boolean answered;
+
+    private boolean reboots;
+
+    /** Whether this life was begun by nobody. */
+    private boolean revived;
+
+    private long beganMs = System.currentTimeMillis();
+
+    VmRevival(Care care) {
+        this.care = care;
+    }
+
+    void guestAnswers() {
+        answered = true;
+    }
+
+    /** Its machine has ended by itself. */
+    void guestEnded(String reason) {
+        reboots = answered && MachineStatus.RESET.equals(reason);
+    }
+
+    boolean wasRevived() {
+        return revived;
+    }
+
+    /** The VM after somebody has asked for its end. */
+    static VmRecord stopped(VmRecord vm) {
+        return vm.wanted(BOOT, vm.restarts());
+    }
+
+    /** The VM as it begins another life. */
+    VmRecord begins(VmRecord vm, boolean byItself) {
+        int restarts = !byItself ? 0 : reboots ? vm.restarts() : vm.restarts() + 1;
+        revived = byItself;
+        answered = false;
+        reboots = false;
+        beganMs = System.currentTimeMillis();
+        return vm.wanted(null, restarts);
+    }
+
+    /** The VM as its life is over. */
+    VmRecord ends(VmRecord vm) {
+        return System.currentTimeMillis() - beganMs < Restarts.FORGIVEN_MS ? vm : vm.wanted(vm.stoppedIn(), 0);
+    }
+
+    /** Whether its guest has asked to boot again, and is to. */
+    boolean reboots(VmRecord vm) {
+        return reboots && vm.stoppedIn() == null;
+    }
+
+    /** When one at rest starts. */
+    OptionalLong delayMs(VmRecord vm) {
+        return Restarts.delayMs(care.rules(vm), vm, BOOT);
+    }
+
+    /** Why it rests, and what follows. */
+    String reason(VmRecord vm) {
+        String follows = Restarts.words(care.rules(vm), vm, BOOT);
+        return vm.reason().isEmpty() || follows.isEmpty() ? vm.reason() + follows : vm.reason() + "; " + follows;
+    }
+
+    /** Whether a guest that fails its health check is ended. */
+    boolean mindsHealth(VmRecord vm) {
+        return vm.stoppedIn() == null && care.rules(vm).restart() != Rules.Restart.NEVER;
+    }
+}

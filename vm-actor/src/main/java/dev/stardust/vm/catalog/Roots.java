@@ -1,0 +1,165 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.function.Consumer;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.HashMap;
+import dev.stardust.cluster.membership.HostDirectory;
+import dev.stardust.vm.spec.Hypervisor;
+import java.io.IOException;
+import java.util.List;
+import dev.stardust.chunk.manifest.ManifestStore;
+import java.util.Map;
+import java.util.Objects;
+import dev.stardust.cluster.ring.RingSnapshot;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.TreeMap;
+import dev.stardust.chunk.volume.WriteBatch;
+import dev.stardust.cluster.registry.Entry;
+/** What chunks are kept for: manifests, single chunks and copies of volumes, each with who needs it. Not thread safe. */
+public final class Roots {
+    private static final String MANIFEST = "m";
+    private static final String CHUNK = "c";
+
+    /** Keys that no {@link Kind} has, and that name no chunk. */
+    private static final List<String> OTHERS = List.of(RingSnapshot.KEY, HostDirectory.FORMER, "cluster");
+
+    private static final Set<Kind<?>> WITHOUT_CHUNKS = Set.of(
+            Kind.HOSTS, Kind.ALIVE, Kind.STOPPED, Kind.HOST_NAMES, Kind.REMOVED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.GUARDS,
+            Kind.ARRIVALS, Kind.LEFT_BEHIND, Kind.DEPLOYMENTS, Kind.REVISIONS, Kind.PLANS, Kind.QUOTAS, Kind.PLACEMENTS, Kind.BOOKINGS,
+            Kind.MIGRATIONS, Kind.SETTINGS);
+
+    /** By a letter for the kind and the id in hex. */
+    private final Map<String, String> needed = new TreeMap<>();
+
+    private final Map<ReplicaEntry, String> copies = new HashMap<>();
+
+    /** Whether an entry of that key may name chunks. */
+    public static boolean mayNameChunks(String key) {
+        return Kind.of(key).map(kind -> !WITHOUT_CHUNKS.contains(kind))
+                .orElseGet(() -> OTHERS.stream().noneMatch(other -> other.endsWith("/") ? key.startsWith(other) : key.equals(other)));
+    }
+
+    /** Adds those of an entry of the registry; fails with REFUSED if it cannot tell them. */
+    public void add(Entry entry) {
+        String key = entry.key();
+        try {
+            if (mayNameChunks(key)) {
+                Kind<?> kind = Kind.of(key).orElseThrow(() -> new IllegalArgumentException("this version does not know it"));
+                add(kind.read(entry.value()), kind, key);
+            }
+        } catch (IllegalArgumentException e) {
+            throw new ClusterException(ErrorCode.REFUSED, "nothing is freed, since the registry's entry " + key + " may name chunks: " + e.getMessage());
+        }
+    }
+
+    private void add(Object value, Kind<?> kind, String who) {
+        if (value instanceof VmEntry vm) {
+            Stream.of(vm.spec(), vm.first()).filter(Objects::nonNull).forEach(spec -> add(spec, who));
+        } else if (value instanceof SnapshotEntry snapshot) {
+            add(snapshot.spec(), who);
+        } else if (value instanceof BaseEntry base) {
+            add(base.disks(), base.linux(), who);
+            state(base.memory(), base.state(), base.hypervisor(), who);
+        } else if (value instanceof ImageEntry image) {
+            manifest(image.manifest(), who);
+            if (image.boot() != null && image.boot().own() != null) {
+                files(who, image.boot().own().image(), image.boot().own().initrd());
+            }
+        } else if (value instanceof KernelEntry kernel) {
+            files(who, kernel.image(), kernel.modules());
+        } else if (value instanceof VolumeEntry volume) {
+            manifest(volume.origin(), who);
+        } else if (value instanceof VolumeSnapshot snapshot) {
+            manifest(snapshot.content(), who);
+        } else if (value instanceof ReplicaEntry copy) {
+            manifest(copy.base(), who);
+            copies.put(copy, who);
+        } else if (kind == Kind.FIRST_READS) {
+            put(CHUNK, (String) value, who);
+        } else {
+            throw new IllegalArgumentException("this version cannot tell which");
+        }
+    }
+
+    /** Adds all that a VM is made of. */
+    public void add(ResolvedSpec vm, String who) {
+        add(vm.disks(), vm.linux(), who);
+        state(vm.memory(), vm.state(), vm.hypervisor(), who);
+        manifest(vm.extras().cd(), who);
+        vm.extras().volumes().forEach(volume -> manifest(volume.content(), who));
+    }
+
+    private void add(List<ResolvedSpec.Disk> disks, ImageLinux linux, String who) {
+        disks.forEach(disk -> Stream.of(disk.manifest(), disk.image(), disk.wanted()).forEach(id -> manifest(id, who)));
+        if (linux != null) {
+            files(who, linux.kernel(), linux.initrd(), linux.modules());
+        }
+    }
+
+    private void state(String memory, String state, Hypervisor of, String who) {
+        manifest(memory, who);
+        put(of == Hypervisor.QEMU ? MANIFEST : CHUNK, state, who);
+    }
+
+    private void files(String who, StoredFile... files) {
+        Stream.of(files).filter(Objects::nonNull).forEach(file -> manifest(file.manifest(), who));
+    }
+
+    /** Adds a manifest, unless that is null or zeros. */
+    public void manifest(String id, String who) {
+        put(MANIFEST, id, who);
+    }
+
+    private void put(String kind, String id, String who) {
+        if (id != null && !ChunkId.ofHex(id).isZero()) {
+            needed.putIfAbsent(kind + id, who);
+        }
+    }
+
+    /** As they are now. */
+    public Roots copy() {
+        Roots copy = new Roots();
+        copy.needed.putAll(needed);
+        copy.copies.putAll(copies);
+        return copy;
+    }
+
+    /** Manifests and single chunks as texts, for {@link #addTold} on another host. */
+    public List<String> told() {
+        return List.copyOf(needed.keySet());
+    }
+
+    /** Adds one that another host has told. */
+    public void addTold(String root) {
+        put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), "a VM or volume of a host");
+    }
+
+    /** Names all chunks, some of them several times. */
+    public void forEach(ChunkSource pieces, Consumer<ChunkId> keep) throws IOException {
+        String who = "";
+        try {
+            for (Map.Entry<String, String> root : needed.entrySet()) {
+                who = root.getValue();
+                ChunkId id = ChunkId.ofHex(root.getKey().substring(1));
+                if (root.getKey().startsWith(CHUNK)) {
+                    keep.accept(id);
+                } else {
+                    ManifestStore.forEach(id, pieces, keep);
+                }
+            }
+            for (Map.Entry<ReplicaEntry, String> copy : copies.entrySet()) {
+                who = copy.getValue();
+                for (Map.Entry<ChunkId, WriteBatch> batch : copy.getKey().chain(pieces)) {
+                    keep.accept(batch.getKey());
+                    batch.getValue().chunks().forEach(keep);
+                }
+            }
+        } catch (IOException e) {
+            throw new IOException("nothing is freed, since it cannot be told what " + who + " needs; remove that if it is lost: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package dev.stardust.vm.disk;
+
+import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
+import dev.stardust.vm.worker.EventSink;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.Map;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.store.NativeFile;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.concurrent.TimeUnit;
+import dev.stardust.chunk.volume.Volume;
+import dev.stardust.chunk.volume.WriteBatch;
+/**
+ * In a worker: what a guest writes to a replicated volume, on its way to the node. It is noted in a file, which is given to the node by
+ * renaming it; the node deletes that once other hosts have it. A flush waits for that. Thread safe.
+ */
+public final class Outbox implements AutoCloseable {
+    /** The file that is the node's, in the volume's folder. */
+    public static final String FILE = "outbox";
+
+    /** The event that tells that there is one. */
+    public static final String EVENT = "outbox";
+
+    /** So much is given to the node without a flush; no write is noted in longer pieces. */
+    private static final int FULL_BYTES = 8 << 20;
+
+    private static final String WAITS = "waiting until other hosts have what it wrote to a volume";
+    private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
+
+    /** A machine cannot be paused while a request is under way, so that is given back after so long, and made again. */
+    private static final long PATIENCE_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private static final long LOOK_NS = TimeUnit.MICROSECONDS.toNanos(300);
+
+    private final Volume volume;
+    private final Path given;
+    private final Path filling;
+    private final EventSink events;
+    private final NativeBuffer head = new NativeBuffer(WriteBatch.HEAD_BYTES);
+    private NativeFile file;
+    private long bytes;
+
+    /** Until when writes give way to a flush that was given back. */
+    private long flushFirstNs = System.nanoTime();
+
+    Outbox(Volume volume, Path folder, EventSink events) {
+        this.volume = volume;
+        this.events = events;
+        given = folder.resolve(FILE);
+        filling = folder.resolve(FILE + ".new");
+    }
+
+    /** It is noted once it is done: one that has to wait is made again, and would be noted each time. */
+    synchronized void write(long offset, long address, int length) throws IOException {
+        for (int done = 0; done < length; done += FULL_BYTES) {
+            int n = Math.min(FULL_BYTES, length - done);
+            makeRoom();
+            volume.write(offset + done, address + done, n);
+            putHead(offset + done, n, false);
+            file.write(bytes + WriteBatch.HEAD_BYTES, address + done, n);
+            bytes += WriteBatch.HEAD_BYTES + (long) n;
+        }
+    }
+
+    synchronized void zero(long offset, long length) throws IOException {
+        makeRoom();
+        volume.zero(offset, length);
+        putHead(offset, length, true);
+        bytes += WriteBatch.HEAD_BYTES;
+    }
+
+    private void putHead(long offset, long length, boolean zeros) throws IOException {
+        WriteBatch.putHead(head.buffer(), offset, length, zeros);
+        file.write(bytes, head.address(), WriteBatch.HEAD_BYTES);
+    }
+
+    private void makeRoom() throws IOException {
+        if (System.nanoTime() - flushFirstNs < 0) {
+            throw waits();
+        }
+        if (bytes >= FULL_BYTES) {
+            give(System.nanoTime() + PATIENCE_NS);
+        }
+        if (file == null) {
+            Files.deleteIfExists(filling);
+            file = NativeFile.create(filling);
+        }
+    }
+
+    synchronized void flush() throws IOException {
+        long endNs = System.nanoTime() + PATIENCE_NS;
+        try {
+            if (bytes > 0) {
+                give(endNs);
+            }
+            volume.flush();
+            awaitTaken(endNs);
+            flushFirstNs = System.nanoTime();
+        } catch (BackendWaitException e) {
+            flushFirstNs = System.nanoTime() + USUAL_NS;
+            throw e;
+        }
+    }
+
+    private void give(long endNs) throws IOException {
+        awaitTaken(endNs);
+        file.truncate(bytes); // What a write has left that found no space.
+        Files.move(filling, given, StandardCopyOption.ATOMIC_MOVE);
+        close();
+        events.emit(EVENT, Map.of());
+    }
+
+    private void awaitTaken(long endNs) throws BackendWaitException {
+        while (!Files.notExists(given)) {
+            if (System.nanoTime() - endNs >= 0) {
+                throw waits();
+            }
+            LockSupport.parkNanos(LOOK_NS);
+        }
+    }
+
+    private static BackendWaitException waits() {
+        return new BackendWaitException(WAITS, USUAL_NS, new IOException("the node has not taken what was written"));
+    }
+
+    /** What was not flushed stays on this host. */
+    @Override
+    public synchronized void close() throws IOException {
+        NativeFile open = file;
+        file = null;
+        bytes = 0;
+        if (open != null) {
+            open.close();
+        }
+    }
+}
