@@ -43,6 +43,7 @@
     <logback.version>1.5.18</logback.version>
     <pekko.version>1.7.0</pekko.version>
     <picocli.version>4.7.7</picocli.version>
+    <bouncycastle.version>1.80.2</bouncycastle.version>
     <ratis.version>3.2.0</ratis.version>
     <scala.bin>2.13</scala.bin>
     <scala.version>2.13.18</scala.version>
@@ -161,6 +162,21 @@
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
         <version>1.28.0</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcpkix-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcprov-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcutil-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
       </dependency>
       <dependency>
         <groupId>commons-codec</groupId>

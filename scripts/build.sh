@@ -47,7 +47,8 @@ build_tests() {
 
 # Explicit and sorted: the class archive is valid for exactly one class path.
 class_path() {
-  printf '%s:' "$root"/ops/target/ops-*.jar "$LIB"/*.jar | sed 's/:$//'
+  # Bouncy Castle last: its jars are large, and each class that is looked for behind one would open it.
+  printf '%s\n' "$root"/ops/target/ops-*.jar "$LIB"/*.jar | sed -n '/\/bc[a-z]*-jdk/{H;d;};p;${x;s/^\n//;p;}' | paste -sd: - | tr -d '\n'
 }
 
 java_bin() {

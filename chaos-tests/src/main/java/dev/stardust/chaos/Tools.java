@@ -1,5 +1,7 @@
 package dev.stardust.chaos;
 
+import dev.stardust.chaos.fault.ChaosCommand;
+import dev.stardust.chaos.simulation.SimulateCommand;
 import dev.stardust.chaos.bench.Benches;
 import dev.stardust.chaos.soak.Soaks;
 import java.util.Map;
@@ -23,10 +25,12 @@ public final class Tools implements Callable<Integer> {
         System.exit(run(args));
     }
 
-    static int run(String... args) {
+    public static int run(String... args) {
         CommandLine line = new CommandLine(new Tools())
                 .addSubcommand(group("bench", "Measures; the report goes to target/reports/.", Benches.all()))
-                .addSubcommand(group("soak", "Runs for long; the report goes to target/reports/.", Soaks.all()));
+                .addSubcommand(group("soak", "Runs for long; the report goes to target/reports/.", Soaks.all()))
+.addSubcommand(new SimulateCommand())
+.addSubcommand(new ChaosCommand());
         line.setExecutionExceptionHandler((failure, command, parsed) -> {
             if (failure instanceof ToolException e) {
                 command.getErr().println("stardust: " + e.getMessage());

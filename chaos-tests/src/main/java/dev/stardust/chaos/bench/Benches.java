@@ -13,7 +13,8 @@ public final class Benches {
     /** Name to command. */
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
-        all.put("copy", new CopyCommand());
+        all.put("cluster", new ClusterCommand());
+ all.put("copy", new CopyCommand());
         all.put("exits", new ExitsCommand());
         all.put("migrate", new MigratePart());
         all.put("podman", new PodmanCommand());

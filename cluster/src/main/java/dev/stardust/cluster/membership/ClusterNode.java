@@ -1,5 +1,8 @@
 package dev.stardust.cluster.membership;
 
+import com.typesafe.config.Config;
+import dev.stardust.cluster.security.Credentials;
+import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 import dev.stardust.cluster.protocol.WireTypes;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +36,7 @@ public final class ClusterNode<T> implements AutoCloseable {
     private final WireTypes types;
     private final HostVerdicts verdicts;
     private final Supplier<Behavior<T>> guardian;
+ private Credentials credentials;
     private ActorSystem<T> system;
     private int starts;
     private boolean closed;
@@ -62,7 +66,13 @@ public final class ClusterNode<T> implements AutoCloseable {
             WireTypes types,
             HostVerdicts verdicts,
             Supplier<Behavior<T>> guardian) {
+        return start(self, seedNodes, types, verdicts, guardian, null);
+    }
+
+    /** The same, which speaks TLS and only to nodes of its authority; in plain text for null. */
+    public static <T> ClusterNode<T> start(HostAddress self, Supplier<List<Address>> seedNodes, WireTypes types, HostVerdicts verdicts, Supplier<Behavior<T>> guardian, Credentials credentials) {
         ClusterNode<T> node = new ClusterNode<>(self, seedNodes, types, verdicts, guardian);
+        node.credentials = credentials;
         node.startSystem();
         return node;
     }
@@ -86,10 +96,12 @@ public final class ClusterNode<T> implements AutoCloseable {
         if (closed) {
             return;
         }
+        Config config = PekkoConfig.of(self, seedNodes.get());
         ActorSystemSetup setup = ActorSystemSetup.create(
-                BootstrapSetup.create(PekkoConfig.of(self, seedNodes.get())),
-                types,
-                new RegistryDowning.Verdicts(verdicts));
+                BootstrapSetup.create(credentials == null ? config : ArteryTls.over(config)), types, new RegistryDowning.Verdicts(verdicts));
+        if (credentials != null) {
+            setup = setup.withSetup(SSLEngineProviderSetup.create(unused -> new ArteryTls(credentials)));
+        }
         system = ActorSystem.create(guardian.get(), HostAddress.SYSTEM, setup);
         starts++;
         var unused = system.getWhenTerminated().whenComplete((done, error) -> ended());

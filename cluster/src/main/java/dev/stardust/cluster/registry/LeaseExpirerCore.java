@@ -16,7 +16,7 @@ import java.util.function.Supplier;
  * itself not running for a while, since renewals may be waiting behind it. The end is conditional on the term and on the
  * revision that was looked at, so a late decision does not apply.
  */
-final class LeaseExpirerCore {
+public final class LeaseExpirerCore {
     private record Seen(long renewRevision, long sinceNs) {}
 
     private final long marginMs;
@@ -32,7 +32,7 @@ final class LeaseExpirerCore {
      * @param marginMs added to each ttl: how much clocks may differ in rate over a ttl
      * @param longestGapMs a longer time between two ticks means that this process was stopped
      */
-    LeaseExpirerCore(long marginMs, long longestGapMs, Supplier<String> requestIds) {
+    public LeaseExpirerCore(long marginMs, long longestGapMs, Supplier<String> requestIds) {
         this.marginMs = marginMs;
         this.longestGapNs = TimeUnit.MILLISECONDS.toNanos(longestGapMs);
         this.requestIds = requestIds;
@@ -45,7 +45,7 @@ final class LeaseExpirerCore {
      * @param leases the living leases as this node knows them
      * @return transactions to commit; each may be asked for again after another ttl
      */
-    List<Txn> tick(long nowNs, OptionalLong currentTerm, List<Registry.LeaseView> leases) {
+    public List<Txn> tick(long nowNs, OptionalLong currentTerm, List<Registry.LeaseView> leases) {
         if (!currentTerm.equals(term) || nowNs - lastTickNs > longestGapNs) {
             seen.clear();
             term = currentTerm;

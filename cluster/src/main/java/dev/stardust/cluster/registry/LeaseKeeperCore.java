@@ -11,9 +11,9 @@ import java.util.function.Supplier;
  * When a host renews its lease and until when it holds it. Time counts from the moment a renewal was sent: whoever ends
  * the lease can only start to count later.
  */
-final class LeaseKeeperCore {
+public final class LeaseKeeperCore {
     /** What is to be done. */
-    sealed interface Effect {
+    public sealed interface Effect {
         /** Commit the transaction and tell the outcome under this number. */
         record Send(long attempt, Txn txn) implements Effect {}
 
@@ -38,7 +38,7 @@ final class LeaseKeeperCore {
     private long nextSendNs;
     private long attempts;
 
-    LeaseKeeperCore(String lease, String aliveKey, String bootId, long ttlMs, Supplier<String> requestIds) {
+    public LeaseKeeperCore(String lease, String aliveKey, String bootId, long ttlMs, Supplier<String> requestIds) {
         this.lease = lease;
         this.aliveKey = aliveKey;
         this.removedKey = LeaseKeeper.REMOVED + aliveKey.substring(aliveKey.indexOf('/') + 1);
@@ -48,7 +48,7 @@ final class LeaseKeeperCore {
     }
 
     /** To be called often; sends every quarter of the ttl, whether or not earlier attempts have answered. */
-    List<Effect> tick(long nowNs) {
+    public List<Effect> tick(long nowNs) {
         if (started && nowNs - nextSendNs < 0) {
             return List.of();
         }
@@ -74,7 +74,7 @@ final class LeaseKeeperCore {
                 List.of(new Op.LeaseRenew(lease, ttlMs)));
     }
 
-    List<Effect> answered(long attempt, boolean applied) {
+    public List<Effect> answered(long attempt, boolean applied) {
         Sent sent = underWay.remove(attempt);
         if (sent == null) {
             return List.of();
@@ -94,7 +94,7 @@ final class LeaseKeeperCore {
     }
 
     /** The outcome of an attempt stayed unknown: it confirms nothing. */
-    void failed(long attempt) {
+    public void failed(long attempt) {
         underWay.remove(attempt);
     }
 

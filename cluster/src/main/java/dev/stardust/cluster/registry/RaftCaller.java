@@ -47,7 +47,7 @@ final class RaftCaller {
     RaftCaller(RaftHost host, ScheduledExecutorService thread) {
         this.host = host;
         this.thread = thread;
-        this.rpc = new GrpcFactory(new Parameters()).newRaftClientRpc(clientId, host.properties());
+        this.rpc = new GrpcFactory(host.parameters()).newRaftClientRpc(clientId, host.properties());
     }
 
     CompletableFuture<byte[]> write(byte[] body, long deadlineMs, String what) {

@@ -1,5 +1,9 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.security.Credentials;
+import org.apache.ratis.grpc.GrpcConfigKeys;
+import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.grpc.GrpcTlsConfig;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -44,6 +48,7 @@ final class RaftHost {
 
     private final RaftSettings settings;
     private final RaftProperties properties;
+ private final Parameters parameters = new Parameters();
     private final RaftGroupId groupId;
     private volatile boolean left;
     private final LocalView view;
@@ -53,7 +58,10 @@ final class RaftHost {
     private long restNs = 1_000_000_000L;
     private long restartNotBefore = System.nanoTime();
 
-    RaftHost(RaftSettings settings, LocalView view) throws IOException {
+    RaftHost(RaftSettings settings, LocalView view, Credentials credentials) throws IOException {
+        if (credentials != null) {
+            GrpcConfigKeys.TLS.setConf(parameters, new GrpcTlsConfig(credentials, credentials.trust(), true));
+        }
         this.settings = settings;
         this.view = view;
         this.properties = RaftProperty.of(settings);
@@ -75,6 +83,7 @@ final class RaftHost {
                     .setGroup(RaftGroup.valueOf(groupId, peers))
                     .setOption(RaftStorage.StartupOption.RECOVER)
                     .setProperties(properties)
+.setParameters(parameters)
                     .setStateMachineRegistry(id -> new RegistryStateMachine(view))
                     .build();
             fresh.start();
@@ -104,7 +113,11 @@ final class RaftHost {
         return properties;
     }
 
-    RaftGroupId groupId() {
+    Parameters parameters() {
+ return parameters;
+ }
+
+RaftGroupId groupId() {
         return groupId;
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
@@ -44,12 +45,12 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private final RaftCaller caller;
     private final RaftMembers members;
 
-    private RaftRegistry(RaftSettings settings) throws IOException {
+    private RaftRegistry(RaftSettings settings, Credentials credentials) throws IOException {
         this.settings = settings;
         thread = scheduler("registry-client");
         guard = scheduler("registry-guard");
         try {
-            host = new RaftHost(settings, view);
+            host = new RaftHost(settings, view, credentials);
         } catch (IOException | RuntimeException e) {
             thread.shutdownNow();
             guard.shutdownNow();
@@ -67,7 +68,12 @@ public final class RaftRegistry implements Registry, AutoCloseable {
      * was wiped although the peer took part before, or cannot be read, or when the port is in use.
      */
     public static RaftRegistry start(RaftSettings settings) throws IOException {
-        return new RaftRegistry(settings);
+        return start(settings, null);
+    }
+
+    /** The same, which speaks TLS and only to peers of its authority; in plain text for null. */
+    public static RaftRegistry start(RaftSettings settings, Credentials credentials) throws IOException {
+        return new RaftRegistry(settings, credentials);
     }
 
     private static ScheduledThreadPoolExecutor scheduler(String name) {

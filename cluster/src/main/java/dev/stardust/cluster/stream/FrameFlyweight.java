@@ -84,6 +84,11 @@ final class FrameFlyweight {
 
     /** Looks at the frame that fills these bytes; its fields may be read only if the answer is {@link Fault#NONE}. */
     Fault wrap(DirectBuffer source, int at, int length, long token) {
+        return wrap(source, at, length, token, 0);
+    }
+
+    /** The same of one whose payload is longer by so much, since it is sealed. */
+    Fault wrap(DirectBuffer source, int at, int length, long token, int extraBytes) {
         buffer = source;
         offset = at;
         if (length < HEADER_LENGTH) {
@@ -106,7 +111,7 @@ final class FrameFlyweight {
         if (!known || source.getShort(at + ZERO_OFFSET, LITTLE_ENDIAN) != 0) {
             return Fault.BAD_KIND;
         }
-        if (kind != KIND_DATA && payloadLength() != RECEIPT_LENGTH) {
+        if (kind != KIND_DATA && payloadLength() != RECEIPT_LENGTH + extraBytes) {
             return Fault.BAD_LENGTH;
         }
         if (crc.compute(source, at + VERSION_OFFSET, length - VERSION_OFFSET) != checksum()) {
@@ -137,7 +142,10 @@ final class FrameFlyweight {
 
     /** The payload of an end or receipt frame. */
     StreamReceipt receipt() {
-        int at = payloadOffset();
+ return receipt(buffer, payloadOffset());
+ }
+
+ static StreamReceipt receipt(DirectBuffer buffer, int at) {
         return new StreamReceipt(
                 buffer.getLong(at, LITTLE_ENDIAN),
                 buffer.getLong(at + 8, LITTLE_ENDIAN),

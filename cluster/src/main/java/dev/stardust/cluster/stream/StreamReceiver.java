@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import dev.stardust.cluster.security.FrameSeal;
 import dev.stardust.cluster.stream.StreamException.Reason;
 import io.aeron.ControlledFragmentAssembler;
 import io.aeron.Image;
@@ -23,6 +24,7 @@ public final class StreamReceiver implements AutoCloseable {
     private final ControlledFragmentAssembler assembler = new ControlledFragmentAssembler(this::onMessage);
 
     private Subscription subscription;
+ private final SealedPayload sealed;
     private FrameHandler handler;
     private long nextSequence;
     private RuntimeException failure;
@@ -33,6 +35,7 @@ public final class StreamReceiver implements AutoCloseable {
 
     StreamReceiver(StreamSession session) {
         this.session = session;
+ sealed = SealedPayload.of(session);
     }
 
     /** Called once, before anything else. */
@@ -133,10 +136,15 @@ public final class StreamReceiver implements AutoCloseable {
     }
 
     private Action onFrame(DirectBuffer buffer, int offset, int length) {
-        if (frame.wrap(buffer, offset, length, session.token()) != FrameFlyweight.Fault.NONE) {
+        int extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
+        boolean sound = frame.wrap(buffer, offset, length, session.token(), extraBytes) == FrameFlyweight.Fault.NONE;
+        // Who listens in knows the token of a sealed stream, and can send its frames again.
+        DirectBuffer payload = !sound ? null : sealed == null ? buffer : frame.sequence() < nextSequence ? null : sealed.opened(frame, buffer);
+        if (payload == null) {
             refused.incrementAndGet();
             return Action.COMMIT;
         }
+        int at = sealed == null ? frame.payloadOffset() : 0;
         if (frame.sequence() != nextSequence) {
             throw new StreamException(
                     Reason.CORRUPT,
@@ -145,14 +153,14 @@ public final class StreamReceiver implements AutoCloseable {
         switch (frame.kind()) {
             case FrameFlyweight.KIND_DATA -> {
                 int checksum = frame.checksum();
-                int payloadLength = frame.payloadLength();
-                if (!handler.onFrame(buffer, frame.payloadOffset(), payloadLength)) {
+                int payloadLength = frame.payloadLength() - extraBytes;
+ if (!handler.onFrame(payload, at, payloadLength)) {
                     return Action.ABORT;
                 }
                 tally.add(payloadLength, checksum);
             }
-            case FrameFlyweight.KIND_RECEIPT -> handler.onReceipt(frame.receipt());
-            default -> finish(frame.receipt());
+            case FrameFlyweight.KIND_RECEIPT -> handler.onReceipt(FrameFlyweight.receipt(payload, at));
+            default -> finish(FrameFlyweight.receipt(payload, at));
         }
         nextSequence++;
         return Action.COMMIT;

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import dev.stardust.cluster.security.FrameSeal;
 import dev.stardust.cluster.stream.StreamException.Reason;
 import io.aeron.ExclusivePublication;
 import io.aeron.Publication;
@@ -28,6 +29,8 @@ public final class StreamSender implements AutoCloseable {
     private final IdleStrategy idle = StreamIdle.napping(1);
 
     private UnsafeBuffer large;
+ private final SealedPayload sealed;
+ private final int extraBytes;
     private long sequence;
     private boolean connectedOnce;
     private boolean finished;
@@ -35,6 +38,8 @@ public final class StreamSender implements AutoCloseable {
     StreamSender(StreamSession session, ExclusivePublication publication) {
         this.session = session;
         this.publication = publication;
+ sealed = SealedPayload.of(session);
+ extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
     }
 
     public StreamSession session() {
@@ -43,7 +48,7 @@ public final class StreamSender implements AutoCloseable {
 
     /** Largest payload of one frame. */
     public int maxPayloadBytes() {
-        return publication.maxMessageLength() - FrameFlyweight.HEADER_LENGTH;
+        return publication.maxMessageLength() - FrameFlyweight.HEADER_LENGTH - extraBytes;
     }
 
     /** Whether the receiver is there at this moment. */
@@ -163,10 +168,9 @@ public final class StreamSender implements AutoCloseable {
                     "a frame of " + length + " bytes is over the " + maxPayloadBytes() + " that " + session
                             + " carries");
         }
-        int frameLength = FrameFlyweight.HEADER_LENGTH + length;
-        return frameLength <= publication.maxPayloadLength()
-                ? claimed(kind, length, frameLength, writer)
-                : composed(kind, length, frameLength, writer);
+        int frameLength = FrameFlyweight.HEADER_LENGTH + length + extraBytes;
+        PayloadWriter payload = sealed == null ? writer : sealed.sealing(kind, sequence, length, writer);
+        return frameLength <= publication.maxPayloadLength() ? claimed(kind, length, frameLength, payload) : composed(kind, length, frameLength, payload);
     }
 
     private boolean claimed(byte kind, int length, int frameLength, PayloadWriter writer) {
@@ -176,8 +180,8 @@ public final class StreamSender implements AutoCloseable {
         int checksum;
         try {
             writer.write(claim.buffer(), claim.offset() + FrameFlyweight.HEADER_LENGTH);
-            checksum = frame.seal(claim.buffer(), claim.offset(), kind, session.token(), sequence, length);
-        } catch (RuntimeException e) {
+            checksum = frame.seal(claim.buffer(), claim.offset(), kind, session.token(), sequence, length + extraBytes);
+ } catch (RuntimeException e) {
             claim.abort();
             throw e;
         }
@@ -194,8 +198,8 @@ public final class StreamSender implements AutoCloseable {
             return false;
         }
         writer.write(large, FrameFlyweight.HEADER_LENGTH);
-        int checksum = frame.seal(large, 0, kind, session.token(), sequence, length);
-        if (!accepted(publication.offer(large, 0, frameLength))) {
+        int checksum = frame.seal(large, 0, kind, session.token(), sequence, length + extraBytes);
+ if (!accepted(publication.offer(large, 0, frameLength))) {
             return false;
         }
         count(kind, length, checksum);

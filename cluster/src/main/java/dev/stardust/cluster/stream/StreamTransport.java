@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import dev.stardust.cluster.security.FrameSeal;
 import dev.stardust.cluster.stream.StreamException.Reason;
 import io.aeron.Aeron;
 import io.aeron.ChannelUriStringBuilder;
@@ -29,6 +30,7 @@ public final class StreamTransport implements AutoCloseable {
     private final String endpoint;
     private Aeron aeron;
     private boolean closed;
+ private volatile boolean seals;
 
     private StreamTransport(Path aeronFolder, String endpoint) {
         this.aeronFolder = aeronFolder;
@@ -86,6 +88,12 @@ public final class StreamTransport implements AutoCloseable {
         return action.apply(aeron);
     }
 
+    /** Whether streams to here are sealed from now on. Their sessions must then cross by TLS. */
+    public StreamTransport sealing(boolean on) {
+        seals = on;
+        return this;
+    }
+
     /** Opens the receiving end of a new stream, with the default MTU. */
     public StreamReceiver openReceiver() {
         return openReceiver(DEFAULT_MTU_BYTES);
@@ -94,7 +102,7 @@ public final class StreamTransport implements AutoCloseable {
     /** Opens the receiving end of a new stream; its session goes to the sender. */
     public StreamReceiver openReceiver(int mtuBytes) {
         StreamSession session = new StreamSession(
-                endpoint, random.nextInt() & Integer.MAX_VALUE, random.nextInt(), random.nextLong(), mtuBytes);
+                endpoint, random.nextInt() & Integer.MAX_VALUE, random.nextInt(), random.nextLong(), mtuBytes, seals ? FrameSeal.newSecret(random) : null);
         StreamReceiver receiver = new StreamReceiver(session);
         String channel = new ChannelUriStringBuilder()
                 .media("udp")

@@ -43,6 +43,7 @@ public final class HostDriver implements WorkerDriver {
     private final String self;
     private final Path aeronFolder;
     private final String endpoint;
+ private boolean seals;
     private final VmHost vmHost;
     private final Workers workers;
     private final ActorRef<HostActor.Command> host;
@@ -143,10 +144,21 @@ public final class HostDriver implements WorkerDriver {
         return new MachineReport(Kind.RUNNING, Optional.empty());
     }
 
+    /** Whether pages cross sealed; said before it is used. */
+    public HostDriver sealing(boolean on) {
+        seals = on;
+        return this;
+    }
+
     private CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command) {
         Attempt attempt = command.attempt();
         RemoteMachine machine = machineAt(attempt.vm(), attempt.epoch());
-        return step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null)
+        CompletionStage<?> able = !seals
+                ? CompletableFuture.completedStage(null)
+                : machine.request(MigrationOps.SEALS, Map.of(), QUICK).exceptionally(failure -> {
+                    throw new IllegalStateException("its worker cannot encrypt: if an older Stardust started the VM, restart that once", failure);
+                });
+        return able.thenCompose(known -> step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
                 .thenCompose(begun -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
                 .thenCompose(tagged -> machine.request(
                         MigrationOps.SEND_START,
@@ -196,7 +208,7 @@ public final class HostDriver implements WorkerDriver {
                 .thenCompose(machine -> takeIn(record, machine)
                         .thenCompose(in -> machine.request(
                                 MigrationOps.RECEIVE_START,
-                                new MigrationOps.ReceiveStart(aeronFolder.toString(), endpoint),
+                                new MigrationOps.ReceiveStart(aeronFolder.toString(), endpoint, seals),
                                 QUICK)))
                 .thenApply(
                         reply -> new WorkerResult.Session(reply.path("session").asText()));

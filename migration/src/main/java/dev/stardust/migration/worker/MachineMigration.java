@@ -53,10 +53,10 @@ final class MachineMigration {
         return stopped;
     }
 
-    synchronized CompletableFuture<MigrationOps.Opened> startReceiving(String aeronFolder, String endpoint) {
+    synchronized CompletableFuture<MigrationOps.Opened> startReceiving(String aeronFolder, String endpoint, boolean sealed) {
         requireAlive();
         if (receiving == null) {
-            receiving = ReceiveSession.start(vm, transports, Path.of(aeronFolder), endpoint);
+            receiving = ReceiveSession.start(vm, transports, Path.of(aeronFolder), endpoint, sealed);
         } else if (!receiving.isUnused()) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,

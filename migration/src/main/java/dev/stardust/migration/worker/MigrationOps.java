@@ -1,5 +1,7 @@
 package dev.stardust.migration.worker;
 
+import java.util.concurrent.CompletableFuture;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -54,6 +56,9 @@ public final class MigrationOps {
      */
     public static final String RECEIVE_HOLD = "migration.receive.hold";
 
+    /** Does nothing, and is unknown to workers that would send a sealed stream in plain text. */
+    public static final String SEALS = "migration.seals";
+
     /** The event that tells that a guest was paused for its last round: {@code {"vm": NAME}}. */
     public static final String PAUSED_EVENT = "migration.paused";
 
@@ -83,7 +88,12 @@ public final class MigrationOps {
      * @param aeronFolder folder of this host's media driver
      * @param endpoint {@code HOST:PORT}, UDP, of this host, which the source sends to
      */
-    public record ReceiveStart(String aeronFolder, String endpoint) {}
+    public record ReceiveStart(String aeronFolder, String endpoint, boolean sealed) {
+        /** In plain text. */
+        public ReceiveStart(String aeronFolder, String endpoint) {
+            this(aeronFolder, endpoint, false);
+        }
+    }
 
     /** The body of {@link #PAUSED_EVENT}. */
     record Paused(String vm) {}
@@ -95,7 +105,9 @@ public final class MigrationOps {
     public static Map<String, WorkerOp> all() {
         MigrationOps ops = new MigrationOps();
         return Map.of(
-                SEND_START,
+ SEALS,
+ (args, vm, events) -> CompletableFuture.completedStage(JsonNodeFactory.instance.objectNode()),
+ SEND_START,
                 (args, vm, events) -> {
                     SendStart start = fromTree(args, SendStart.class);
                     return ops.with(vm, m -> m.startSending(given(start.aeronFolder()), given(start.session())));
@@ -113,7 +125,7 @@ public final class MigrationOps {
                 RECEIVE_START,
                 (args, vm, events) -> {
                     ReceiveStart start = fromTree(args, ReceiveStart.class);
-                    return ops.with(vm, m -> m.startReceiving(given(start.aeronFolder()), given(start.endpoint())));
+                    return ops.with(vm, m -> m.startReceiving(given(start.aeronFolder()), given(start.endpoint()), start.sealed()));
                 },
                 RECEIVE_HOLD,
                 (args, vm, events) -> ops.with(vm, m -> m.receiver().held()));

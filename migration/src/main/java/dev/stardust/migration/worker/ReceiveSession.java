@@ -24,6 +24,7 @@ final class ReceiveSession {
     private final SharedTransports transports;
     private final Path aeronFolder;
     private final String endpoint;
+ private final boolean sealed;
 
     private final CompletableFuture<MigrationOps.Opened> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> held = new CompletableFuture<>();
@@ -31,17 +32,18 @@ final class ReceiveSession {
     private volatile StreamReceiver receiver;
     private volatile boolean stopped;
 
-    private ReceiveSession(HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint) {
+    private ReceiveSession(HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
         this.vm = vm;
         this.machine = vm.machineAs(LocalMachine.class);
         this.transports = transports;
+ this.sealed = sealed;
         this.aeronFolder = aeronFolder;
         this.endpoint = endpoint;
     }
 
     /** Begins to receive into a machine that has not run and has no kernel. */
-    static ReceiveSession start(HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint) {
-        ReceiveSession session = new ReceiveSession(vm, transports, aeronFolder, endpoint);
+    static ReceiveSession start(HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
+        ReceiveSession session = new ReceiveSession(vm, transports, aeronFolder, endpoint, sealed);
         if (vm.spec().boot() != null || session.machine.statusNow().phase() != Phase.CREATED) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
@@ -86,7 +88,7 @@ final class ReceiveSession {
             IncomingGuest guest = resources.add(new IncomingGuest(vm, machine));
             StreamTransport transport =
                     resources.add(transports.lease(aeronFolder, endpoint)).transport();
-            receiver = resources.add(transport.openReceiver());
+            receiver = resources.add(transport.sealing(sealed).openReceiver());
             opened.complete(new MigrationOps.Opened(Json.write(receiver.session())));
             receive(guest);
             CompletableFuture<Void> synced = guest.sync();

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Clusters;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -41,9 +42,11 @@ public final class ApiServer implements AutoCloseable {
     private static final int MAX_THREADS = 24;
 
     private final Routes routes;
-    private final byte[] token;
+    private final Door door;
     private final JobTable jobs = new JobTable();
     private final Javalin server;
+ private String host;
+ private int port;
 
     /**
      * A server that is not listening yet.
@@ -51,14 +54,20 @@ public final class ApiServer implements AutoCloseable {
      * @param token what clients must present
      */
     public ApiServer(Routes routes, String token) {
+        this(routes, () -> token);
+    }
+
+    /** One that may speak TLS, and whose token may become another. */
+    public ApiServer(Routes routes, Door door) {
         this.routes = routes;
-        this.token = ("Bearer " + token).getBytes(StandardCharsets.UTF_8);
+        this.door = door;
         this.server = Javalin.create(config -> {
             config.showJavalinBanner = false;
             config.startupWatcherEnabled = false;
             config.http.maxRequestSize = MAX_BODY_BYTES;
             config.useVirtualThreads = false;
             config.jetty.threadPool = new QueuedThreadPool(MAX_THREADS, 4);
+ config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, door, host, port));
         });
         server.before("/v1/*", this::authorize);
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
@@ -77,8 +86,10 @@ public final class ApiServer implements AutoCloseable {
 
     /** Listens; fails with a clear message when the port is taken. */
     public void start(String host, int port) {
-        try {
-            server.start(host, port);
+ this.host = host;
+ this.port = port;
+ try {
+ server.start();
         } catch (RuntimeException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -143,7 +154,19 @@ public final class ApiServer implements AutoCloseable {
     }
 
     private void authorize(Context ctx) {
+        boolean secure = ctx.req().isSecure();
+        if (!secure && !door.takesPlainText() && !isOfThisMachine(ctx)) {
+            fail(ctx, new ClusterException(ErrorCode.REFUSED, door.tls().isPresent()
+                    ? "this node speaks TLS to other machines: put authority.pem of its data folder beside your token file; a node joins by 'cluster join --token'"
+                    : "this node is in no cluster yet, and takes commands only on its own machine"));
+            ctx.status(HttpStatus.FORBIDDEN).skipRemainingHandlers();
+            return;
+        }
+        if (secure && ctx.method() == HandlerType.POST && ctx.path().equals("/v1" + Clusters.ENROL.path())) {
+            return; // Its body has a token of another kind.
+        }
         String given = ctx.header("Authorization");
+        byte[] token = ("Bearer " + door.token()).getBytes(StandardCharsets.UTF_8);
         if (given == null || !MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), token)) {
             fail(
                     ctx,
@@ -151,9 +174,12 @@ public final class ApiServer implements AutoCloseable {
                             ErrorCode.REFUSED,
                             "wrong or missing API token: give the node's token file with --token-file or"
                                     + " STARDUST_TOKEN_FILE"));
-            // Not 401, with which some clients lose the message.
-            ctx.status(HttpStatus.FORBIDDEN).skipRemainingHandlers();
+            ctx.header("WWW-Authenticate", "Bearer").status(HttpStatus.UNAUTHORIZED).skipRemainingHandlers();
         }
+    }
+
+    private static boolean isOfThisMachine(Context ctx) {
+        return ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr()) || ctx.req().getRemoteAddr().startsWith("127.");
     }
 
     private static void answer(Context ctx, Object answer) {

@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import javax.net.ssl.SSLException;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.SSLContext;
+import java.net.HttpRetryException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.ops.resource.Api;
@@ -30,6 +35,7 @@ public final class ApiClient {
 
     private final String address;
     private final String token;
+ private final SSLSocketFactory sockets;
 
     /** Whether the node has answered with bytes as they are, and so takes them too. */
     private volatile boolean takesPlain;
@@ -41,6 +47,12 @@ public final class ApiClient {
      * @param token the API token, empty for none
      */
     public ApiClient(String address, String token) {
+        this(address, token, null);
+    }
+
+    /** One that speaks TLS to a node that this believes; plain text for null. */
+    public ApiClient(String address, String token, SSLContext tls) {
+        sockets = tls == null ? null : tls.getSocketFactory();
         this.address = address;
         this.token = token;
     }
@@ -61,7 +73,7 @@ public final class ApiClient {
     }
 
     /** The same, with what follows the question mark. */
-    <Q, A> A askWith(String query, Operation<Q, A> operation, Q body, String... words) {
+    public <Q, A> A askWith(String query, Operation<Q, A> operation, Q body, String... words) {
         return read(tree(operation, body, query, words), operation.answer());
     }
 
@@ -166,7 +178,11 @@ public final class ApiClient {
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
         try {
             HttpURLConnection http = (HttpURLConnection)
-                    URI.create("http://" + address + "/v1" + path).toURL().openConnection();
+                    URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path).toURL().openConnection();
+            if (sockets != null && http instanceof HttpsURLConnection https) {
+                https.setSSLSocketFactory(sockets);
+                https.setHostnameVerifier((name, session) -> true); // The authority signs for its own nodes alone.
+            }
             http.setConnectTimeout(CONNECT_TIMEOUT_MS);
             http.setReadTimeout(READ_TIMEOUT_MS);
             http.setRequestMethod(method);
@@ -195,6 +211,11 @@ headers.forEach(http::setRequestProperty);
                     "no node answers at " + address
                             + ": start one with 'stardust node start', or name another with --node",
                     e);
+        } catch (HttpRetryException e) {
+            // What a 401 comes as, without its body, after a request with one.
+            throw new CliException(CliException.REFUSED, "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE", e);
+        } catch (SSLException e) {
+            throw new CliException(CliException.REFUSED, "the node at " + address + " speaks no TLS, or is of another cluster than the authority that is known here: " + e.getMessage(), e);
         } catch (UnknownHostException e) {
             throw new CliException(CliException.REFUSED, "the host of " + address + " is unknown: check --node");
         } catch (SocketTimeoutException e) {

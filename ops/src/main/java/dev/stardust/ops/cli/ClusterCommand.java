@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import picocli.CommandLine.Option;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Made;
@@ -11,19 +12,26 @@ import picocli.CommandLine.Parameters;
         name = "cluster",
         mixinStandardHelpOptions = true,
         description = "Makes a cluster, joins it, shows it.",
-        subcommands = {ClusterCommand.Init.class, ClusterCommand.Join.class, ClusterCommand.Status.class, UpkeepCommands.Settings.class})
+        subcommands = {ClusterCommand.Init.class, ClusterCommand.Join.class, ClusterCommand.Status.class, UpkeepCommands.Settings.class, ClusterCareCommands.Token.class, ClusterCareCommands.Secure.class, ClusterCareCommands.Backup.class, ClusterCareCommands.Recover.class, ClusterCareCommands.Restore.class})
 final class ClusterCommand {
     @Command(name = "init", mixinStandardHelpOptions = true, description = "Makes a new cluster of the node talked to.")
     static final class Init extends AskCommand<Made> {
+        @Option(names = "--secure", description = "with TLS also on loopback, or on a node with --insecure")
+        private boolean secure;
+
+        private boolean tls;
         @Override
         Made ask(ApiClient client) {
-            return client.ask(Nodes.INIT, null);
+            Made made = client.askWith("secure=" + secure, Nodes.INIT, null);
+ tls = Boolean.TRUE.equals(client.ask(Nodes.CLUSTER, null).tls());
+ return made;
         }
 
         @Override
         void show(PrintWriter out, Made cluster) {
-            out.println("cluster " + cluster.uuid() + " made; next: stardust cluster join --node OTHER "
-                    + cluster.address());
+            out.println("cluster " + cluster.uuid() + " made; next: " + (tls
+                    ? "stardust cluster token, and on each other host: stardust cluster join --token TOKEN "
+                    : "stardust cluster join --node OTHER ") + cluster.address());
         }
     }
 
@@ -32,9 +40,12 @@ final class ClusterCommand {
         @Parameters(paramLabel = "MEMBER", description = "host:port of the API of any member")
         private String member;
 
+ @Option(names = "--token", paramLabel = "TOKEN", description = "of 'cluster token', for a cluster that speaks TLS")
+ private String token;
+
         @Override
         Made ask(ApiClient client) {
-            return client.ask(Nodes.JOIN, new Nodes.Join(member));
+            return client.ask(Nodes.JOIN, new Nodes.Join(member, token));
         }
 
         @Override
@@ -52,7 +63,7 @@ final class ClusterCommand {
 
         @Override
         void show(PrintWriter out, Cluster s) {
-            out.println("cluster   " + s.uuid());
+            out.println("cluster   " + s.uuid() + (Boolean.TRUE.equals(s.tls()) ? ", with TLS" : ""));
             out.println("leader    " + s.leader() + (s.term() == 0 ? "" : "  (term " + s.term() + ")"));
             out.println("hosts     " + s.alive() + " alive of " + s.hosts());
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");

@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
         description = "Moves the running VMs off a host, which gets no more until 'node ready'.")
 final class DrainCommand extends AskCommand<Drain> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final Pattern TIME = Pattern.compile("([0-9]{1,5})([smh])");
+    
 
     @Parameters(paramLabel = "HOST")
     private String host;
@@ -43,7 +43,7 @@ final class DrainCommand extends AskCommand<Drain> {
 
     @Override
     Drain ask(ApiClient client) {
-        Drain drain = client.ask(Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : seconds()), host);
+        Drain drain = client.ask(Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : Units.seconds("--deadline", deadline)), host);
         Set<String> told = new HashSet<>();
         List<String> were = drain.vms().stream().map(Leaving::name).toList();
         while (watch && !all(drain, "rests")) {
@@ -80,15 +80,6 @@ final class DrainCommand extends AskCommand<Drain> {
 
     private static boolean all(Drain drain, String... states) {
         return drain.vms().stream().map(Leaving::state).allMatch(Set.of(states)::contains);
-    }
-
-    private int seconds() {
-        Matcher time = TIME.matcher(deadline);
-        if (!time.matches()) {
-            throw new CliException(
-                    CliException.USAGE, "--deadline is a time like 90s, 10m or 1h, not '" + deadline + "'");
-        }
-        return Integer.parseInt(time.group(1)) * Map.of("m", 60, "h", 3600).getOrDefault(time.group(2), 1);
     }
 
     private static String line(Leaving vm) {

@@ -155,7 +155,7 @@ final class ImageNameCommands {
                 System.err.println(dryRun ? "Nothing was removed." : "Nothing was removed: -a removes them.");
                 return 0;
             }
-            if (!force && !agreed()) {
+            if (!force && !Consent.isGiven("Remove them?")) {
                 System.err.println("Nothing was removed.");
                 return 0;
             }
@@ -165,13 +165,6 @@ final class ImageNameCommands {
             place.remove(node::client, names, name -> out.println("removed " + name));
             out.flush();
             return 0;
-        }
-
-        private static boolean agreed() throws IOException {
-            System.err.print("Remove them? [y/N] ");
-            System.err.flush();
-            String answer = new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset())).readLine();
-            return answer != null && answer.strip().matches("(?i)y(es)?");
         }
     }
 }

@@ -150,7 +150,7 @@ final class NodeCommand {
                         + " host's interface takes if that is less)")
         private Integer mtu;
 
-        @Option(names = "--insecure", description = "allow --bind outside loopback although TLS is off")
+        @Option(names = "--insecure", description = "make or be in a cluster without TLS although --bind is outside loopback")
         private boolean insecure;
 
         @Override

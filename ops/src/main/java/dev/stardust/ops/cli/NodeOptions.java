@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import java.net.InetAddress;
+import java.nio.file.NoSuchFileException;
+import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.cluster.security.Trust;
+import java.net.NetworkInterface;
 import dev.stardust.ops.resource.Nodes;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -9,6 +14,8 @@ import picocli.CommandLine.Option;
 
 /** Which node to talk to, and with which token: flags, else environment, else the local defaults. */
 final class NodeOptions {
+ private static final String HTTPS = "https://";
+
     @Option(
             names = "--node",
             paramLabel = "HOST:PORT",
@@ -22,12 +29,28 @@ final class NodeOptions {
     private Path tokenFile;
 
     ApiClient client() {
-        String address = node != null ? node : System.getenv().getOrDefault("STARDUST_NODE", "127.0.0.1:7700");
+        String named = node != null ? node : System.getenv().getOrDefault("STARDUST_NODE", "127.0.0.1:7700");
+        boolean asked = named.startsWith(HTTPS);
+        String address = named.substring(asked ? HTTPS.length() : 0);
         int colon = address.lastIndexOf(':');
         if (colon <= 0 || !address.substring(colon + 1).matches("[0-9]{1,5}")) {
             throw new CliException(CliException.USAGE, "--node must be HOST:PORT, not '" + address + "'");
         }
-        return new ApiClient(address, token());
+        Path authority = (tokenFile != null ? tokenFile : defaultTokenFile()).resolveSibling(TokenFile.AUTHORITY);
+        try {
+            // What stays on this machine needs no handshake, which takes a command twice as long.
+            boolean tls = asked || (Files.exists(authority) && !isHere(address.substring(0, colon)));
+            return new ApiClient(address, token(), tls ? Trust.of(authority) : null);
+        } catch (NoSuchFileException e) {
+            throw new CliException(CliException.REFUSED, "TLS takes " + authority + ": copy it from a node's data folder");
+        } catch (IOException e) {
+            throw new CliException(CliException.REFUSED, "cannot speak TLS to " + address + ": " + e.getMessage());
+        }
+    }
+
+    private static boolean isHere(String host) throws IOException {
+        InetAddress address = InetAddress.getByName(host);
+        return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
     }
 
     /** Whether one is named, is at the usual port, or has ever run here with the usual data folder. */

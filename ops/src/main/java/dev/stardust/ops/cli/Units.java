@@ -1,5 +1,8 @@
 package dev.stardust.ops.cli;
 
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.Locale;
 
 /** Figures for people. */
@@ -34,5 +37,14 @@ public final class Units {
             unit++;
         }
         return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
+    }
+
+    /** A time that was typed behind that option. */
+    static int seconds(String option, String text) {
+        Matcher time = Pattern.compile("([0-9]{1,5})([smh])").matcher(text);
+        if (!time.matches()) {
+            throw new CliException(CliException.USAGE, option + " is a time like 90s, 10m or 1h, not '" + text + "'");
+        }
+        return Integer.parseInt(time.group(1)) * Map.of("m", 60, "h", 3600).getOrDefault(time.group(2), 1);
     }
 }

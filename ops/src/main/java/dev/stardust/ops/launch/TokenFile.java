@@ -1,5 +1,7 @@
 package dev.stardust.ops.launch;
 
+import dev.stardust.cluster.registry.DurableFiles;
+import java.nio.file.StandardOpenOption;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.OwnerOnly;
@@ -12,7 +14,10 @@ import java.util.HexFormat;
 
 /** The API token: made at the first start, readable by the node's user alone. */
 public final class TokenFile {
-    private static final int TOKEN_BYTES = 24;
+    /** Beside it, the certificate of a cluster that speaks TLS. */
+ public static final String AUTHORITY = "authority.pem";
+
+ private static final int TOKEN_BYTES = 24;
 
     private TokenFile() {}
 
@@ -36,9 +41,15 @@ public final class TokenFile {
     private static void create(Path file) throws IOException {
         byte[] secret = new byte[TOKEN_BYTES];
         new SecureRandom().nextBytes(secret);
+        replace(file, HexFormat.of().formatHex(secret));
+    }
+
+    /** Writes a file that is its owner's alone: whole or not at all, durably. */
+    public static void replace(Path file, String text) throws IOException {
         Path beside = Files.createTempFile(
                 Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());
-        Files.writeString(beside, HexFormat.of().formatHex(secret));
-        Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+        Files.writeString(beside, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+ Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+ DurableFiles.syncFolder(beside.getParent());
     }
 }

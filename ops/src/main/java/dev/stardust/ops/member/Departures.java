@@ -225,7 +225,7 @@ public record Departures(Member member) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
         picture.find(Kind.HOSTS, host)
                 .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));
-        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED).forEach(kind -> ops.add(kind.delete(host)));
+        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.RECLAIMS).forEach(kind -> ops.add(kind.delete(host)));
         picture.all(Kind.LEFT_BEHIND).keySet().stream().filter(name -> name.startsWith(host + "/")).forEach(name -> ops.add(Kind.LEFT_BEHIND.delete(name)));
         picture.all(Kind.HOST_NAMES).forEach((name, holder) -> {
             if (holder.equals(host)) {

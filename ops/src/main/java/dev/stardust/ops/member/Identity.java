@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import java.nio.charset.StandardCharsets;
+import java.util.UUID;
 import dev.stardust.chunk.file.SealedJson;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,13 +15,19 @@ import java.util.HexFormat;
  * @param hostId unique in the cluster
  * @param cluster UUID of its cluster, empty while it has none
  * @param peerId its peer in the registry, empty while it has none
+ * @param generation of that registry: 0 of the first, else when it was made by a recovery
  */
-public record Identity(String hostId, String cluster, String peerId) {
+public record Identity(String hostId, String cluster, String peerId, long generation) {
     private static final String KIND = "stardust-node";
     /** Version of the whole data folder: an older program refuses a newer folder. */
     static final int VERSION = 1;
 
-    public static Identity loadOrCreate(Path data, String name) throws IOException {
+    /** One of a cluster that was never recovered. */
+ public Identity(String hostId, String cluster, String peerId) {
+ this(hostId, cluster, peerId, 0);
+ }
+
+public static Identity loadOrCreate(Path data, String name) throws IOException {
         Path file = data.resolve("id.json");
         if (Files.exists(file)) {
             return SealedJson.read(file, KIND, VERSION, Identity.class);
@@ -36,6 +44,21 @@ public record Identity(String hostId, String cluster, String peerId) {
     }
 
     public Identity inCluster(String uuid, String peer) {
-        return new Identity(hostId, uuid, peer);
+        return new Identity(hostId, uuid, peer, generation);
+    }
+
+    /** The same in another registry of its cluster. */
+    public Identity inGeneration(long other) {
+        return new Identity(hostId, cluster, peerId, other);
+    }
+
+    /** What Raft knows its registry by: peers of another generation are strangers. */
+    public UUID group() {
+        return generation == 0 ? UUID.fromString(cluster) : UUID.nameUUIDFromBytes((cluster + "/" + generation).getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Where that is kept. */
+    public Path raftFolder(Path data) {
+        return data.resolve(generation == 0 ? "raft" : "raft-" + generation);
     }
 }

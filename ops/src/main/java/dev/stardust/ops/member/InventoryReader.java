@@ -39,7 +39,12 @@ final class InventoryReader {
 
     private static CompletionStage<List<Inventory.Step>> once(
             String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
-        return catalog.current().thenCombine(host.records(), Read::new).thenCompose(read -> machines(workers)
+        CompletionStage<Picture> known = catalog.current().thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
+                ? CompletableFuture.completedStage(picture)
+                : host.records()
+                        .thenCompose(records -> catalog.change("reclaiming VMs", now -> Inventory.reclaim(hostId, records, now)))
+                        .thenCompose(done -> catalog.current()));
+        return known.thenCombine(host.records(), Read::new).thenCompose(read -> machines(workers)
                 .thenApply(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));

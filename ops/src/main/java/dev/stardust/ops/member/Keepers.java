@@ -1,5 +1,8 @@
 package dev.stardust.ops.member;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import dev.stardust.scheduler.host.Caretaker;
 import dev.stardust.vm.catalog.Catalog;
@@ -29,6 +32,11 @@ public final class Keepers implements AutoCloseable {
 
     Fence fence() {
         return fence;
+    }
+
+    /** Lets this host's VMs live through a time without a majority. */
+    public CompletionStage<Void> rest(Duration time) {
+        return fence == null ? CompletableFuture.completedStage(null) : fence.rest(time);
     }
 
     /** Before the actors. */

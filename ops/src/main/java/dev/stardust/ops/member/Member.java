@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.security.Credentials;
+import java.util.stream.Stream;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.actor.Replicas;
@@ -95,12 +97,13 @@ import org.slf4j.LoggerFactory;
 public final class Member implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Member.class);
     /** Three missed renewals of one each 3 s; elections take 2 to 3 s on busy machines. */
-    private static final long LEASE_TTL_MS = 12_000;
+    public static final long LEASE_TTL_MS = 12_000;
 
     /** The last nodes of a cluster to stop find no majority that they could tell. */
     private static final long LEAVE_LIMIT_MS = 3_000;
 
-    private static final long LEASE_MARGIN_MS = 500;
+    /** What the leader waits beyond that, for clocks that differ in rate. */
+ public static final long LEASE_MARGIN_MS = 500;
 
     /** So long a guest must have waited for nothing of its disk before the rest of it comes. */
     private static final long QUIET_MS = 10_000;
@@ -138,6 +141,8 @@ public final class Member implements AutoCloseable {
     private Consoles consoles;
     private GuestWork guests;
     private Keepers keepers;
+ private Credentials credentials;
+ private volatile long leaseUntilNs;
     private ClusterNode<NodeGuardian.Command> node;
 
     private Member(
@@ -160,9 +165,14 @@ public final class Member implements AutoCloseable {
 
     /** Starts all parts around a registry that runs; blocks until the host is alive in the cluster. */
     public static Member start(
-            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain)
-            throws IOException, InterruptedException {
+            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain) throws IOException, InterruptedException {
+        return start(settings, identity, registry, launcher, workerMain, null);
+    }
+
+    /** The same, all of whose planes are encrypted; none for null. */
+    public static Member start(Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain, Credentials credentials) throws IOException, InterruptedException {
         Member member = new Member(settings, identity, registry, launcher, workerMain);
+        member.credentials = credentials;
         member.opened.push(registry);
         try {
             member.open();
@@ -181,7 +191,7 @@ public final class Member implements AutoCloseable {
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
         AeronDriver driver = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes));
         StreamTransport transport =
-                opening(StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()));
+                opening(StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort())).sealing(credentials != null);
         store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(temporary(settings));
         catalog.holdBy(store);
@@ -229,7 +239,7 @@ public final class Member implements AutoCloseable {
                 () -> directory.seedNodes(identity.hostId(), self),
                 NodeWireTypes.all(),
                 directory,
-                () -> NodeGuardian.create(this)));
+                () -> NodeGuardian.create(this), credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), catalog, chunks, (long) settings.copyMibs() << 20));
  opening(keepers).begin(this);
@@ -279,8 +289,7 @@ public final class Member implements AutoCloseable {
                         identity.cluster(),
                         System.getProperty("java.class.path"),
                         workerMain.getName(),
-                        Installation.archiveOptions(Installation.Jvm.WORKER))
-                .confined(settings.confine());
+                        Stream.concat(Installation.archiveOptions(Installation.Jvm.WORKER).stream(), credentials == null ? Stream.empty() : WorkerSettings.SEALING_JAVA_OPTIONS.stream()).toList()).confined(settings.confine());
     }
 
     private HostNetwork network(HostAddress self) throws IOException {
@@ -313,6 +322,7 @@ public final class Member implements AutoCloseable {
                 hypervisors.kvm().linux(),
                 WireVersion.CURRENT, true, HostEntry.LEVEL);
         String bootId = UUID.randomUUID().toString();
+ leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
         List<Op> enter = List.of(
                 Kind.HOSTS.put(identity.hostId(), entry),
                 Kind.STOPPED.delete(identity.hostId()),
@@ -322,24 +332,13 @@ public final class Member implements AutoCloseable {
                         catalog.now().find(Kind.COPIES, identity.hostId()).orElse(CopyKeeper.NONE)),
                 new Op.LeaseRenew(LeaseKeeper.leaseOf(identity.hostId()), LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(identity.hostId()), bootId, LeaseKeeper.leaseOf(identity.hostId())));
-        try {
-            await(
-                    "entering the host into the registry",
-                    new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
-        } catch (IOException e) {
-            // A host that was given up is told nothing any more, not even that.
-            throw e.getCause() instanceof RegistryException
-                    ? new IOException(
-                            e.getMessage()
-                                    + "; if this host was removed by 'node rm', start it with an empty data folder",
-                            e)
-                    : e;
-        }
+        await("entering the host into the registry", new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
         lease = LeaseKeeper.start(
                 registry, identity.hostId(), bootId, LEASE_TTL_MS, Fence::nowNs, new LeaseListener() {
                     @Override
                     public void confirmedUntil(long untilNs) {
-                        if (keepers.fence() != null) {
+                        leaseUntilNs = untilNs;
+ if (keepers.fence() != null) {
  keepers.fence().confirmedUntil(untilNs);
  }
                     }
@@ -355,6 +354,15 @@ public final class Member implements AutoCloseable {
 
     CompletionStage<?> joinRing() {
         return new RingMembership(registry).join(identity.hostId(), RING_WEIGHT, REPLICATION);
+    }
+
+    public boolean speaksTls() {
+ return credentials != null;
+ }
+
+/** Whether no majority has renewed its lease in time. */
+    public boolean isCutOff() {
+        return Fence.nowNs() - leaseUntilNs > 0;
     }
 
     LeaseKeeper lease() {
@@ -499,9 +507,8 @@ MachineEvents machineEvents() {
                 settings.data(),
                 address().host() + ":" + address().aeronPort(),
                 vmHost,
-                workers,
-                host);
-        return Migrations.create(
+                workers, host).sealing(credentials != null);
+ return Migrations.create(
                 identity.hostId(),
                 registry,
                 driver,

@@ -42,6 +42,7 @@ import java.util.stream.Collectors;
  * @param trustedOnly whether VMs start only from files that somebody signed whom this node trusts
  * @param lazyFromBytes from what size on VMs start before their saved memory or their file is all here
  * @param copyMibs how fast it gives copies of chunks to hosts that lack them, 0 for not at all
+ * @param insecure whether other machines may speak to it in plain text
  */
 public record Settings(
         Path data,
@@ -62,8 +63,8 @@ public record Settings(
         boolean fastBoot,
         boolean trustedOnly,
         long lazyFromBytes,
-        int copyMibs) {
-    private static final Set<String> FLAGS = Set.of(
+        int copyMibs, boolean insecure) {
+ private static final Set<String> FLAGS = Set.of(
             "--data",
             "--name",
             "--bind",
@@ -121,7 +122,7 @@ public record Settings(
         String bind = value(flags, environment, file, "--bind", "127.0.0.1");
         boolean insecure =
                 value(flags, environment, file, "--insecure", "false").equals("true");
-        requireLoopback(bind, insecure);
+        requireAddress(bind, insecure);
         return new Settings(
                 data,
                 value(flags, environment, file, "--name", defaultName()),
@@ -171,7 +172,7 @@ public record Settings(
                 onOrOff("--fast-boot", value(flags, environment, file, "--fast-boot", "on")),
                 onOrOff("--trusted-only", value(flags, environment, file, "--trusted-only", "off")),
                 lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")),
-                number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")));
+                number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")), insecure);
     }
 
     /** What {@code node.yaml} may set: all but where it lies. */
@@ -259,18 +260,23 @@ public record Settings(
         return Integer.parseInt(text);
     }
 
-    /** Until TLS is on, anybody who reaches the ports is in: only this machine may. */
-    private static void requireLoopback(String bind, boolean insecure) {
+    private static void requireAddress(String bind, boolean insecure) {
+        if (!insecure && address(bind).isAnyLocalAddress()) {
+            throw new ClusterException(ErrorCode.REFUSED, "--bind " + bind + " is no address that a certificate can name: give one of this machine's, or add --insecure if that network is yours alone");
+        }
+    }
+
+    private static InetAddress address(String bind) {
         try {
-            if (!insecure && !InetAddress.getByName(bind).isLoopbackAddress()) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "--bind " + bind + " is reachable from outside and TLS is off: bind to loopback, or add"
-                                + " --insecure if that network is yours alone");
-            }
+            return InetAddress.getByName(bind);
         } catch (UnknownHostException e) {
             throw usage("--bind " + bind + " is no address of this machine");
         }
+    }
+
+    /** Whether it may be in a cluster only with TLS: without, anybody who reaches its ports is in. */
+    public boolean needsTls() {
+        return !insecure && !address(bind).isLoopbackAddress();
     }
 
     private static String defaultName() {

@@ -57,7 +57,7 @@ public final class NodeMain {
         Files.createDirectories(settings.data().resolve("run"));
         String token = TokenFile.loadOrCreate(settings.tokenFile());
         NodeService service = new NodeService(settings, identity, token, WorkerLauncher.processes());
-        ApiServer api = new ApiServer(service.routes(), token);
+        ApiServer api = new ApiServer(service.routes(), service.door());
         api.start(settings.bind(), settings.portBase());
         Thread end = new Thread(
                 () -> {

@@ -1,5 +1,13 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.ops.resource.Clusters;
+import java.util.concurrent.CompletionException;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.ops.api.Door;
+import java.time.Instant;
+import java.util.List;
+import dev.stardust.ops.resource.Named;
 import java.util.Optional;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -32,31 +40,42 @@ import org.slf4j.LoggerFactory;
  * A node: standby until it makes or joins a cluster, then a member until it leaves.
  */
 final class NodeService implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
-    private static final long ADDED_TIMEOUT_MS = 30_000;
-
-    private static final long STARTS_WITHIN_S = 15;
-
     private final Settings settings;
-    private final WorkerLauncher launcher;
-    private volatile Identity identity;
+    private final NodeKeys keys;
+    private final Seat seat;
+    private final Recoveries recoveries;
+    private final Securing securing;
     private final Routes routes = new Routes();
-    private final CompletableFuture<Member> joined = new CompletableFuture<>();
-    private volatile Member member;
     private volatile boolean starting;
-    private boolean closed;
 
-    NodeService(Settings settings, Identity identity, String token, WorkerLauncher launcher) {
+    NodeService(Settings settings, Identity identity, String token, WorkerLauncher launcher) throws IOException {
         this.settings = settings;
-        this.identity = identity;
-        this.launcher = launcher;
+        keys = new NodeKeys(settings, token);
+        seat = new Seat(settings, keys, identity, launcher);
+        recoveries = new Recoveries(settings, seat, keys);
+        securing = new Securing(settings, seat, keys);
+        Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
-                .on(Nodes.INIT, call -> init())
-                .on(
-                        Nodes.JOIN,
-                        call -> join(Sponsor.at(new ApiClient(call.body().member(), token))));
+                .on(Nodes.INIT, call -> init(call.is("secure")))
+                .on(Nodes.JOIN, call -> join(call.body()))
+                .on(Clusters.TOKEN, call -> CompletableFuture.completedStage(securing.token(call.body().seconds())))
+                .on(Clusters.ENROL, call -> CompletableFuture.completedStage(securing.enrol(call.body().token())))
+                .on(Clusters.SECURE, call -> later(securing::secure))
+                .on(Clusters.ADOPT, call -> later(() -> {
+                    requireCluster();
+                    securing.adopt(call.body().authority());
+                    return self;
+                }))
+                .on(Clusters.STANDING, call -> CompletableFuture.completedStage(recoveries.standing(call.all("host").stream().findFirst().orElse(""))))
+                .on(Clusters.BACKUP, call -> later(recoveries::backup))
+                .on(Clusters.RECOVER, call -> later(() -> recoveries.recover(call.body(), true)))
+                .on(Clusters.REJOIN, call -> later(() -> {
+                    requireCluster();
+                    recoveries.expect(call.body().member());
+                    return self;
+                }));
         MemberRoutes.addTo(routes, settings, this::member);
- MemberRoutes.witness(routes, () -> Optional.ofNullable(member));
+        MemberRoutes.witness(routes, seat::now);
     }
 
     /** All that it can be asked for. */
@@ -64,50 +83,32 @@ final class NodeService implements AutoCloseable {
         return routes;
     }
 
-    /** Takes its place in the cluster again, if it has one. */
+    Door door() {
+        return keys;
+    }
+
+    /** Takes its place in the cluster again, if it has one; or waits for a majority meanwhile. */
     void startIfMember() throws IOException, InterruptedException {
-        if (!identity.cluster().isEmpty()) {
-            RaftSettings raft = RaftSettings.joining(
-                            identity.peerId(), address().raft(), UUID.fromString(identity.cluster()), raftFolder())
-                    .existing();
-            become(RaftRegistry.start(raft));
+        if (!seat.identity().cluster().isEmpty() && !recoveries.restorePending()) {
+            seat.resume();
         }
+        recoveries.watch();
     }
 
-    private synchronized void become(RaftRegistry registry) throws IOException, InterruptedException {
-        starting = true;
-        try {
-            member = Member.start(settings, identity, registry, launcher, WorkerMain.class);
-            joined.complete(member);
-            LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());
-        } finally {
-            starting = false;
-        }
-    }
-
-    /** Returns once it has left its cluster. */
+    /** Returns once it has left its cluster; fails when it cannot be in it any more. */
     void awaitLeft() {
-        joined.join().left().join();
-    }
-
-    private HostAddress address() {
-        return HostAddress.ofPortBase(settings.bind(), settings.portBase());
-    }
-
-    private Path raftFolder() {
-        return settings.data().resolve("raft");
+        try {
+            seat.left().join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof ClusterException known ? known : e;
+        }
     }
 
     private Self self() {
-        Member now = member;
+        Identity identity = seat.identity();
+        Member now = seat.now().orElse(null);
         String state = now != null ? "member" : starting || !identity.cluster().isEmpty() ? "starting" : "standby";
-        return new Self(
-                identity.hostId(),
-                settings.name(),
-                state,
-                identity.cluster(),
-                settings.bind() + ":" + settings.portBase(),
-                ProcessHandle.current().pid(),
+        return new Self(identity.hostId(), settings.name(), state, identity.cluster(), settings.bind() + ":" + settings.portBase(), ProcessHandle.current().pid(),
                 now == null ? null : describe(now.hypervisors()));
     }
 
@@ -123,109 +124,99 @@ final class NodeService implements AutoCloseable {
                 found.kvm().linux() ? "kvm" : found.qemu().usable() ? "qemu" : "none");
     }
 
-    private CompletionStage<Made> init() {
-        return later(() -> {
-            synchronized (this) {
-                requireStandby();
-                String uuid = UUID.randomUUID().toString();
-                Identity now = identity.inCluster(uuid, identity.hostId());
-                RaftRegistry registry = RaftRegistry.start(
-                        RaftSettings.first(now.peerId(), address().raft(), UUID.fromString(uuid), raftFolder()));
-                now.save(settings.data());
-                identity = now;
-                become(registry);
-                return answer(uuid);
+    private CompletionStage<Made> init(boolean secure) {
+        return entering(() -> {
+            String uuid = UUID.randomUUID().toString();
+            if (secure || settings.needsTls()) {
+                keys.adopt(Authority.make(uuid, Instant.now()));
             }
+            seat.found(seat.identity().inCluster(uuid, seat.identity().hostId()), List.of());
+            return uuid;
+        });
+    }
+
+    private CompletionStage<Made> join(Nodes.Join request) {
+        return entering(() -> {
+            if (request.token() != null) {
+                securing.fetch(request.member(), request.token());
+            }
+            keys.requireSafe();
+            return enter(Sponsor.at(keys.client(request.member())));
         });
     }
 
     /** Joins the cluster of a member. */
     CompletionStage<Made> join(Sponsor sponsor) {
+        return entering(() -> enter(sponsor));
+    }
+
+    private String enter(Sponsor sponsor) throws IOException, InterruptedException {
+        Nodes.Cluster cluster = sponsor.cluster();
+        if (Boolean.TRUE.equals(cluster.tls()) && keys.credentials() == null) {
+            throw new ClusterException(ErrorCode.REFUSED, "that cluster speaks TLS: join with a --token of 'stardust cluster token'");
+        }
+        seat.join(seat.identity().inCluster(cluster.uuid(), seat.identity().hostId()).inGeneration(sponsor.generation()), sponsor);
+        return cluster.uuid();
+    }
+
+    /** @param work gives the cluster's UUID */
+    private CompletionStage<Made> entering(Work<String> work) {
         return later(() -> {
             synchronized (this) {
                 requireStandby();
-                Newcomer self = new Newcomer(
-                        identity.hostId(), settings.name(), address().raft());
-                String uuid = sponsor.cluster().uuid();
-                Identity now = identity.inCluster(uuid, identity.hostId());
-                RaftRegistry registry = RaftRegistry.start(
-                        RaftSettings.joining(now.peerId(), address().raft(), UUID.fromString(uuid), raftFolder()));
+                starting = true;
                 try {
-                    sponsor.admit(self);
-                    registry.awaitAdded(ADDED_TIMEOUT_MS);
-                } catch (RuntimeException | InterruptedException e) {
-                    registry.close();
-                    throw e;
+                    return new Made(work.run(), settings.bind() + ":" + settings.portBase());
+                } finally {
+                    starting = false;
                 }
-                now.save(settings.data());
-                identity = now;
-                become(registry);
-                return answer(uuid);
             }
         });
     }
 
-    private Made answer(String uuid) {
-        return new Made(uuid, settings.bind() + ":" + settings.portBase());
-    }
-
     private void requireStandby() {
-        if (!identity.cluster().isEmpty()) {
+        if (!seat.identity().cluster().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "node " + settings.name() + " belongs to cluster " + identity.cluster()
+                    "node " + settings.name() + " belongs to cluster " + seat.identity().cluster()
                             + " already: it cannot make or join another with this data folder; --node names the node that is to");
         }
     }
 
-    /** Work that blocks and may fail. */
-    private interface Work {
-        Made run() throws IOException, InterruptedException;
+    private void requireCluster() {
+        if (seat.identity().cluster().isEmpty()) {
+            seat.member(); // Says so.
+        }
     }
 
-    private static CompletionStage<Made> later(Work work) {
-        CompletableFuture<Made> done = new CompletableFuture<>();
-        Thread thread = new Thread(
-                () -> {
-                    try {
-                        done.complete(work.run());
-                    } catch (IOException | RuntimeException | Error e) {
-                        // Also of a class that is missing: whoever asked would wait for ever.
-                        done.completeExceptionally(e);
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                        done.completeExceptionally(e);
-                    }
-                },
-                "cluster-change");
-        thread.setDaemon(true);
-        thread.start();
+    /** Work that blocks and may fail. */
+    private interface Work<T> {
+        T run() throws IOException, InterruptedException;
+    }
+
+    private static <T> CompletionStage<T> later(Work<T> work) {
+        CompletableFuture<T> done = new CompletableFuture<>();
+        Daemons.named("cluster-change").newThread(() -> {
+            try {
+                done.complete(work.run());
+            } catch (IOException | RuntimeException | Error e) {
+                // Also of a class that is missing: whoever asked would wait for ever.
+                done.completeExceptionally(e);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                done.completeExceptionally(e);
+            }
+        }).start();
         return done;
     }
 
-    /** Waits a little for a node that is starting: it listens before it has its place. */
     Member member() {
-        if (member == null && !identity.cluster().isEmpty()) {
-            joined.copy()
-                    .completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS)
-                    .join();
-        }
-        Member now = member;
-        if (now == null) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    identity.cluster().isEmpty()
-                            ? "this node is in no cluster: stardust cluster init, or stardust cluster join MEMBER"
-                            : "this node is still taking its place in the cluster: try again in a moment");
-        }
-        return now;
+        return seat.member();
     }
 
     @Override
-    public synchronized void close() {
-        if (!closed && member != null) {
-            closed = true;
-            member.close();
-        }
+    public void close() {
+        recoveries.close();
+        seat.close();
     }
 }

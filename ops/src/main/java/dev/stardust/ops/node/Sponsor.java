@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.resource.Clusters;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Call;
@@ -17,7 +18,10 @@ interface Sponsor {
     /** What the member says of its cluster. */
     Cluster cluster();
 
-    /** Has the newcomer taken in. */
+    /** That of its registry. */
+ long generation();
+
+ /** Has the newcomer taken in. */
     void admit(Newcomer newcomer);
 
     /** The member behind an API. */
@@ -29,6 +33,18 @@ interface Sponsor {
             }
 
             @Override
+            public long generation() {
+                try {
+                    return told(() -> api.ask(Clusters.STANDING, null)).generation();
+                } catch (ClusterException e) {
+                    if (e.code() == ErrorCode.NOT_FOUND) {
+                        return 0; // An older version recovers nothing.
+                    }
+                    throw e;
+                }
+            }
+
+            @Override
             public void admit(Newcomer newcomer) {
                 told(() -> api.ask(Nodes.ADMIT, newcomer));
             }
@@ -36,7 +52,7 @@ interface Sponsor {
     }
 
     /** What the member refuses is refused for the same reason here. */
-    private static <T> T told(Supplier<T> answer) {
+    static <T> T told(Supplier<T> answer) {
         try {
             return answer.get();
         } catch (CliException e) {
@@ -54,7 +70,11 @@ interface Sponsor {
 
     /** A member in this process. */
     static Sponsor of(NodeService member) {
-        return new Sponsor() {
+ return new Sponsor() {
+ @Override
+ public long generation() {
+ return member.member().identity().generation();
+ }
             @Override
             public Cluster cluster() {
                 return member.routes()

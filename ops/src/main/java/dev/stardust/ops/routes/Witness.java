@@ -1,5 +1,7 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.cluster.protocol.Causes;
@@ -19,7 +21,7 @@ import java.util.concurrent.TimeUnit;
 final class Witness implements Routes.Around {
     /** Parts of something that was noted when it began, and what changes nothing. */
     private static final Pattern UNNOTED = Pattern.compile(
-            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/(peek|backup)");
+            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/authority");
 
     /** What names no chunk, and may go on for long. */
     private static final Pattern UNHELD = Pattern.compile("/prune|/rebalance|/cluster/.*|/uploads.*|/vms/\\{vm}/(migrate|console|sessions|copies).*");
@@ -27,6 +29,11 @@ final class Witness implements Routes.Around {
     /** What names chunks that are fetched by further requests. */
     private static final Pattern FETCHED = Pattern.compile("/bundles|/chunks|/volumes/\\{volume}/export");
 
+    /** What takes no majority. */
+    private static final Pattern LOCAL = Pattern.compile(
+            "/cluster/(recover|rejoin|secure|authority|tokens|enrol)|/vms/\\{vm}/(stop|start|shut-down|power-button|balloon|signal|console|sessions|copies).*");
+
+    private static final long MAJORITY_MS = 2_000;
     private static final long NEXT_REQUEST_S = 15;
     private static final Pattern BRACES = Pattern.compile("\\{(\\w+)}");
 
@@ -42,6 +49,19 @@ final class Witness implements Routes.Around {
         if (member == null || operation.method().equals("GET")) {
             return work.get();
         }
+        if (!member.isCutOff() || LOCAL.matcher(operation.path()).matches()) {
+            return witnessed(member, operation, call, work);
+        }
+        return member.catalog().current().toCompletableFuture().copy()
+                .orTimeout(MAJORITY_MS, TimeUnit.MILLISECONDS)
+                .exceptionally(silent -> {
+                    throw new ClusterException(ErrorCode.TIMEOUT, "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
+                            + " or 'stardust cluster recover' if they are lost");
+                })
+                .thenComposeAsync(there -> witnessed(member, operation, call, work), member.blocking());
+    }
+
+    private static <Q, A> CompletionStage<A> witnessed(Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches() ? work : () -> noted(member.keepers().events(), operation, call, work);
         if (UNHELD.matcher(operation.path()).matches()) {
             return noted.get();

@@ -68,7 +68,7 @@ public record Reasons(Picture picture, String name) {
                         .filter(why -> !picture.find(Kind.FENCED, place().host()).orElse(false)))
                 .map(why -> "no other host starts it: " + why)
                 .orElse("another host starts it, from " + (vm().ruled().from() == Rules.Origin.SNAPSHOT
-                        ? "its latest scheduled snapshot"
+                        ? "its latest snapshot"
                         : "its images" + (vm().spec().extras().volumes().isEmpty() ? "" : " and the copies of its volumes")));
     }
 

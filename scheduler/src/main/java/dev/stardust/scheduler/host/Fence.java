@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.host;
 
+import java.time.Duration;
 import java.util.function.IntSupplier;
 import dev.stardust.vm.catalog.Catalog;
 import java.util.concurrent.CompletableFuture;
@@ -31,6 +32,7 @@ public final class Fence implements AutoCloseable {
     private final FenceCore core = new FenceCore();
     private final ScheduledExecutorService thread = Daemons.one("fence");
     private volatile boolean closing;
+ private volatile long restsUntilNs;
 
     /** One that is not armed. Workers hear that with the first lease, by when the registry says so too. */
     public Fence(String host, Catalog catalog, Workers workers) {
@@ -47,13 +49,19 @@ public final class Fence implements AutoCloseable {
     /** From now on it is armed while that is of use. */
     public void watch(IntSupplier voters) {
         Daemons.every(thread, LOOK_MS, "the fence", () -> look(
-                voters.getAsInt() >= LEAST_VOTERS && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
+                nowNs() > restsUntilNs && voters.getAsInt() >= LEAST_VOTERS && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
     }
 
     /** The host's lease lives at least until then. */
     public synchronized void confirmedUntil(long untilNs) {
         core.confirmed(untilNs);
         tell();
+    }
+
+    /** Disarms it for a while, in which the majority may be away on purpose. */
+    public CompletionStage<Void> rest(Duration time) {
+        restsUntilNs = nowNs() + time.toNanos();
+        return CompletableFuture.runAsync(() -> look(false), thread);
     }
 
     synchronized boolean isArmed() {

@@ -101,23 +101,18 @@ public final class FailoverPlan {
                     ? new Step(vm, from, "", entry.with(onCopies(entry.spec().booting(), entry)), died + "its images and the copies of its volumes")
                     : new Step(vm, from, "", entry, died + "its images");
         }
-        return picture.all(Kind.SNAPSHOTS).entrySet().stream()
-                .filter(kept -> fits(kept.getValue(), entry))
-                .max(Comparator.comparing(kept -> Instant.parse(kept.getValue().made())))
-                .map(kept -> new Step(vm, from, "", entry.back(onCopies(kept.getValue().back(kept.getKey()), entry), kept.getKey()),
-                        died + "snapshot " + kept.getKey() + ", which loses up to "
-                                + (Math.max(0, Duration.between(Instant.parse(kept.getValue().made()), now).toMinutes()) + 1) + " min of writes"))
-                .orElseGet(() -> waits(vm, from, "its schedule has made no snapshot of it as it is now"));
-    }
-
-    /** One of before the VM was changed would undo that, and one of an earlier VM of its name is another's. */
-    private static boolean fits(SnapshotEntry snapshot, VmEntry vm) {
-        ResolvedSpec kept = snapshot.spec();
-        return Boolean.TRUE.equals(snapshot.scheduled())
-                && vm.at() != null
-                && kept.name().equals(vm.spec().name())
-                && kept.memoryMib() <= vm.spec().memoryMib()
-                && names(kept).equals(names(vm.spec()));
+        String latest = entry.at();
+        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
+        while (latest != null && all.containsKey(latest) && all.get(latest).part() != null) {
+            latest = all.get(latest).parent();
+        }
+        // By its own line of them: one of before its file changed would undo that, one of an earlier VM of its name is another's.
+        SnapshotEntry kept = latest == null ? null : all.get(latest);
+        if (kept == null || !kept.spec().name().equals(vm) || !names(kept.spec()).equals(names(entry.spec()))) {
+            return waits(vm, from, "it has no snapshot since it was made or changed");
+        }
+        long lostMin = Math.max(0, Duration.between(Instant.parse(kept.made()), now).toMinutes()) + 1;
+        return new Step(vm, from, "", entry.back(onCopies(kept.back(latest), entry), latest), died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
     }
 
     private static List<String> names(ResolvedSpec vm) {

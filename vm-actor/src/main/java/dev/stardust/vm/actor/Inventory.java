@@ -1,5 +1,12 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import java.util.function.Predicate;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.catalog.Placement;
@@ -75,6 +82,30 @@ public final class Inventory {
             }
         }
         return steps;
+    }
+
+    /** What has a recovered registry know the VMs that a host got after its moment; what it has in vain is left behind, and so kept. */
+    public static Change<Void> reclaim(String self, Map<String, VmRecord> records, Picture picture) {
+        List<Compare> when = new ArrayList<>();
+        List<Op> then = new ArrayList<>();
+        if (picture.find(Kind.RECLAIMS, self).isEmpty()) {
+            return new Change<>(when, then, null);
+        }
+        then.add(Kind.RECLAIMS.delete(self));
+        records.forEach((vm, record) -> {
+            Placement known = picture.placements().get(vm);
+            when.add(picture.unchanged(Kind.PLACEMENTS, vm));
+            if (record.state() != VmState.INCOMING && (known == null || known.epoch() < record.epoch())) {
+                then.add(Kind.PLACEMENTS.put(vm, new Placement(self, record.epoch())));
+                if (known == null) {
+                    then.add(Kind.VMS.put(vm, new VmEntry(record.spec(), "", "", null, null)));
+                }
+                record.spec().extras().volumes().forEach(volume -> then.add(Kind.VOLUMES.put(volume.name(), new VolumeEntry(self, volume.sizeMib(), volume.content()))));
+            } else if (record.state() != VmState.INCOMING && !known.host().equals(self)) {
+                then.add(Kind.LEFT_BEHIND.put(self + "/" + vm, Long.toString(record.epoch())));
+            }
+        });
+        return new Change<>(when, then, null);
     }
 
     private static Step withMachine(String vm, VmRecord record, MachineInfo machine, Placement here) {

@@ -44,7 +44,10 @@ public final class Kind<T> {
     /** By {@code HOST/VM}, the epoch of a VM that was started elsewhere, and whose disks that host still has. */
     public static final Kind<String> LEFT_BEHIND = text("left-behind/");
 
-    public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
+    /** Hosts that may have VMs which a recovered registry does not know, or knows elsewhere. */
+ public static final Kind<String> RECLAIMS = text("reclaims/");
+
+public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
 
     /** How many VMs the file of each has, as JSON. */
     public static final Kind<String> DEPLOYMENTS = text("deployments/");
@@ -91,7 +94,7 @@ public final class Kind<T> {
             HOST_NAMES,
             DRAINS,
             REMOVED,
-            COPIES, LABELS, FENCED, GUARDS, ARRIVALS, LEFT_BEHIND, REPLICAS, DEPLOYMENTS, REVISIONS, PLANS, QUOTAS, VMS,
+            COPIES, LABELS, FENCED, GUARDS, ARRIVALS, LEFT_BEHIND, RECLAIMS, REPLICAS, DEPLOYMENTS, REVISIONS, PLANS, QUOTAS, VMS,
             PLACEMENTS,
             BOOKINGS,
             MIGRATIONS,

@@ -29,7 +29,7 @@ public final class Roots {
 
     private static final Set<Kind<?>> WITHOUT_CHUNKS = Set.of(
             Kind.HOSTS, Kind.ALIVE, Kind.STOPPED, Kind.HOST_NAMES, Kind.REMOVED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.GUARDS,
-            Kind.ARRIVALS, Kind.LEFT_BEHIND, Kind.DEPLOYMENTS, Kind.REVISIONS, Kind.PLANS, Kind.QUOTAS, Kind.PLACEMENTS, Kind.BOOKINGS,
+            Kind.ARRIVALS, Kind.LEFT_BEHIND, Kind.RECLAIMS, Kind.DEPLOYMENTS, Kind.REVISIONS, Kind.PLANS, Kind.QUOTAS, Kind.PLACEMENTS, Kind.BOOKINGS,
             Kind.MIGRATIONS, Kind.SETTINGS);
 
     /** By a letter for the kind and the id in hex. */

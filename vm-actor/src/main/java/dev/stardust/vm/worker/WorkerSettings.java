@@ -66,6 +66,10 @@ public record WorkerSettings(
                     JvmOptions.ofNative().stream())
             .toList();
 
+    /** For workers that seal pages: only the second compiler has AES done by the processor. It takes what is hottest alone. */
+    public static final List<String> SEALING_JAVA_OPTIONS = List.of("-XX:TieredStopAtLevel=4", "-XX:Tier4InvocationThreshold=50000",
+            "-XX:Tier4MinInvocationThreshold=6000", "-XX:Tier4CompileThreshold=150000", "-XX:Tier4BackEdgeThreshold=400000");
+
     /** How large the heap of a worker may become. */
     static String heap(WorkerUse use) {
         int alone = use.only() == null ? 0 : use.only().memoryMib() / GUEST_MIB_PER_HEAP_MIB;

@@ -1,0 +1,56 @@
+package dev.stardust.chaos.fault;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeSet;
+import dev.stardust.ops.demo.LocalCluster.Member;
+/** Watches on which hosts the guests of VMs beat, by their serial logs alone. */
+final class Pulse {
+    /** Heartbeats are far closer: a guest that beats here, there and here again within so long runs twice. */
+    private static final long TWICE_NS = TimeUnit.SECONDS.toNanos(3);
+
+    private final List<Member> hosts;
+    private final List<String> vms;
+    private final Map<Path, Long> sizes = new HashMap<>();
+    private final Map<Path, Long> beatNs = new HashMap<>();
+    private final Map<String, Member> last = new HashMap<>();
+    private final Set<String> breaches = new TreeSet<>();
+
+    Pulse(List<Member> hosts, List<String> vms) {
+        this.hosts = hosts;
+        this.vms = vms;
+    }
+
+    /** To be called many times a second. */
+    synchronized void look() {
+        long nowNs = System.nanoTime();
+        for (String vm : vms) {
+            for (Member host : hosts) {
+                Path log = host.serialLog(vm);
+                long size = log.toFile().length();
+                if (size > Objects.requireNonNullElse(sizes.put(log, size), 0L)) {
+                    Long before = beatNs.put(log, nowNs);
+                    Member other = last.put(vm, host);
+                    if (before != null && nowNs - before < TWICE_NS && !host.equals(other)) {
+                        breaches.add(vm + " ran on " + host.name() + " and " + other.name());
+                    }
+                }
+            }
+        }
+    }
+
+    /** The host on which a VM has beaten last, if that was since then. */
+    synchronized Optional<Member> since(String vm, long ns) {
+        return Optional.ofNullable(last.get(vm)).filter(host -> beatNs.get(host.serialLog(vm)) - ns > 0);
+    }
+
+    synchronized Set<String> breaches() {
+        return new TreeSet<>(breaches);
+    }
+}

@@ -1,0 +1,16 @@
+package dev.stardust.chaos.simulation;
+
+/** A fault that is planted, to show that the simulation would find it. */
+public enum Bug {
+    NONE,
+    /** The registry takes a volume's writes from whoever sends them. */
+    NO_EPOCH_CHECK,
+    /** The leader ends leases before their time. */
+    EARLY_START,
+    /** A host acknowledges a write that it has not synced. */
+    LOST_FSYNC,
+    /** A host starts a VM by what it knew last. */
+    NO_PERMIT,
+    /** Timers are not set. */
+    NO_FENCE
+}

@@ -1,0 +1,332 @@
+package dev.stardust.chaos.simulation;
+
+import java.util.ArrayList;
+import dev.stardust.cluster.registry.Change;
+import java.util.function.Consumer;
+import dev.stardust.hypervisor.libc.DeadManTimer;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.placement.FenceCore;
+import dev.stardust.scheduler.placement.GuardPlan;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.time.Instant;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.registry.LeaseExpirerCore;
+import dev.stardust.cluster.registry.LeaseKeeper;
+import dev.stardust.cluster.registry.LeaseKeeperCore;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.cluster.registry.Op;
+import java.util.OptionalLong;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.TreeMap;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.ops.member.Member;
+/** A host: the product's state machines of leases, fences, guards and failovers, in shells that do what the node's do. */
+final class SimulatedHost {
+    private static final long TICK_NS = 400 * World.MS;
+    private static final long PATIENCE_NS = 20_000 * World.MS;
+
+    final String id;
+
+    /** Its guests by their names. They share one worker, and so one timer. */
+    final Map<String, Guest> guests = new TreeMap<>();
+
+    /** Batches of writes that are on its disk, and those that it only has in memory. */
+    final Set<String> synced = new HashSet<>();
+
+    private final Set<String> unsynced = new HashSet<>();
+    private final World world;
+    private final double clockRate;
+
+    /** What its records say: the epoch of each VM. */
+    private final Map<String, Long> records = new TreeMap<>();
+
+    /** Until when it waits for what it has asked, by a name for that. */
+    private final Map<String, Long> waits = new HashMap<>();
+
+    private final List<Runnable> missed = new ArrayList<>();
+    private LeaseKeeperCore lease;
+    private LeaseExpirerCore expirer;
+    private FenceCore fence;
+    private boolean leased;
+    private RegistryState seen;
+    private Picture picture;
+    private OptionalLong term = OptionalLong.empty();
+    private long timerNs = DeadManTimer.NEVER;
+    private int life;
+    private boolean powered = true;
+    private boolean nodeRuns;
+    private boolean frozen;
+    private boolean cutOff;
+    private boolean deaf;
+
+    /** A guest that counts, and flushes each number to its volume. */
+    static final class Guest {
+        final long epoch;
+        long count;
+
+        Guest(long epoch, long count) {
+            this.epoch = epoch;
+            this.count = count;
+        }
+    }
+
+    SimulatedHost(World world, String id) {
+        this.world = world;
+        this.id = id;
+        clockRate = 0.98 + 0.04 * world.random.nextDouble();
+        world.every(TICK_NS + world.random.nextLong(World.MS), this::tick);
+    }
+
+    private long clockNs() {
+        return (long) (world.nowNs() * clockRate) + TICK_NS;
+    }
+
+    boolean isHeard() {
+        return nodeRuns && !frozen && !cutOff;
+    }
+
+    boolean hears() {
+        return nodeRuns && !cutOff && !deaf;
+    }
+
+    /** Whether its guests run at this moment: the kernel's timer needs nobody. */
+    boolean runsGuests() {
+        if (timerNs != DeadManTimer.NEVER && clockNs() >= timerNs) {
+            guests.clear();
+        }
+        return !guests.isEmpty();
+    }
+
+    /** What a node that has ended never hears, and a frozen one late. */
+    <T> Consumer<T> inThisLife(Consumer<T> hearing) {
+        int asked = life;
+        return answer -> {
+            if (asked == life && frozen) {
+                missed.add(() -> hearing.accept(answer));
+            } else if (asked == life) {
+                hearing.accept(answer);
+            }
+        };
+    }
+
+    void leads(long newTerm) {
+        term = OptionalLong.of(newTerm);
+    }
+
+    void freeze() {
+        frozen = true;
+    }
+
+    void cut(boolean oneWay) {
+        deaf = oneWay;
+        cutOff = !oneWay;
+    }
+
+    void killNode() {
+        nodeRuns = false;
+        life++;
+        missed.clear();
+        term = OptionalLong.empty();
+    }
+
+    void losePower() {
+        killNode();
+        powered = false;
+        guests.clear();
+        unsynced.clear();
+    }
+
+    /** All is well again; a node that has ended is started. */
+    void heal() {
+        powered = true;
+        frozen = false;
+        cutOff = false;
+        deaf = false;
+        List.copyOf(missed).forEach(Runnable::run);
+        missed.clear();
+        if (!nodeRuns) {
+            nodeRuns = true;
+            lease = null;
+            waits.clear();
+        }
+    }
+
+    /** Whether it may ask that now. */
+    private boolean begins(String what) {
+        if (waits.getOrDefault(what, 0L) > world.nowNs()) {
+            return false;
+        }
+        waits.put(what, world.nowNs() + PATIENCE_NS);
+        return true;
+    }
+
+    private void tick() {
+        runsGuests();
+        if (!nodeRuns || frozen) {
+            return;
+        }
+        if (lease == null) {
+            enter();
+            return;
+        }
+        if (world.isReachedBy(this) && !deaf && world.random.nextInt(4) > 0) {
+            seen = world.now();
+            picture = world.picture();
+        }
+        keep(lease.tick(clockNs()));
+        lead();
+        arm();
+        guard();
+        List.copyOf(guests.keySet()).forEach(this::write);
+        if (world.random.nextInt(20) == 0) {
+            synced.addAll(unsynced);
+        }
+    }
+
+    private void enter() {
+        String boot = world.id();
+        String name = LeaseKeeper.leaseOf(id);
+        List<Op> ops = List.of(Kind.FENCED.put(id, false), new Op.LeaseRenew(name, Member.LEASE_TTL_MS), new Op.Put(LeaseKeeper.aliveKey(id), boot, name));
+        if (begins("enter")) {
+            world.send(this, new Change<>(List.of(world.picture().unchanged(Kind.FENCED, id)), ops, null), applied -> {
+                waits.remove("enter");
+                if (applied && lease == null) {
+                    lease = new LeaseKeeperCore(name, LeaseKeeper.aliveKey(id), boot, Member.LEASE_TTL_MS, world::id);
+                    expirer = new LeaseExpirerCore(world.bug == Bug.EARLY_START ? -Member.LEASE_TTL_MS / 2 : Member.LEASE_MARGIN_MS, 2_000, world::id);
+                    fence = new FenceCore();
+                    leased = false;
+                    seen = world.now();
+                    picture = world.picture();
+                }
+            });
+        }
+    }
+
+    private void keep(List<LeaseKeeperCore.Effect> effects) {
+        for (LeaseKeeperCore.Effect effect : effects) {
+            if (effect instanceof LeaseKeeperCore.Effect.Send send) {
+                world.ask(this, () -> world.apply(send.txn()), applied -> keep(lease.answered(send.attempt(), applied)));
+            } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
+                leased = true;
+                fence.confirmed(confirmed.untilNs());
+                setTimer();
+            }
+        }
+    }
+
+    private void setTimer() {
+        runsGuests();
+        timerNs = world.bug == Bug.NO_FENCE ? DeadManTimer.NEVER : fence.deadlineNs();
+    }
+
+    private void lead() {
+        for (Txn end : expirer.tick(clockNs(), term, seen.leaseViews())) {
+            world.ask(this, () -> world.apply(end), applied -> {});
+        }
+        if (term.isPresent() && picture.living().size() < picture.hosts().size()) {
+            Change<?> change = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), term.getAsLong());
+            // One at a time, as the scheduler's queue has it: each sees the room that the last one took.
+            if (!change.then().isEmpty() && begins("failover")) {
+                world.ask(this, world::picture, now -> world.send(this, FailoverPlan.change(now, FailoverPlan.of(now, Instant.EPOCH), term.orElse(0)), applied -> waits.remove("failover")));
+            }
+        }
+    }
+
+    private void arm() {
+        if (leased && !picture.find(Kind.FENCED, id).orElse(false) && begins("fence")) {
+            fence.next(true, clockNs()).ifPresentOrElse(on -> {
+                setTimer();
+                world.send(this, FenceCore.change(picture, id, on), applied -> {
+                    waits.remove("fence");
+                    if (applied) {
+                        fence.written(on);
+                    }
+                });
+            }, () -> waits.remove("fence"));
+        }
+    }
+
+    private void guard() {
+        GuardPlan.due(picture, id, records.keySet()).forEach(vm -> records.put(vm, picture.placed(vm).epoch()));
+        Map<String, VmView> views = new TreeMap<>();
+        records.forEach((vm, epoch) -> views.put(vm, guests.containsKey(vm)
+                ? new VmView(vm, VmState.RUNNING.label(), "", epoch, 0, "w-f-0", 0, "", null, null, true, 0)
+                : new VmView(vm, VmState.FAILED.label(), "", epoch, 0, "", 0, "", null, null, true, 0)));
+        Change<Void> guards = GuardPlan.guards(picture, id, views);
+        if (!guards.then().isEmpty()) {
+            world.send(this, guards, applied -> {});
+        }
+        for (VmView view : views.values()) {
+            if (GuardPlan.isStray(picture, id, view)) {
+                evict(view);
+            } else if (!guests.containsKey(view.name()) && picture.isAt(view.name(), id, view.epoch())) {
+                start(view.name(), view.epoch());
+            }
+        }
+        picture.all(Kind.LEFT_BEHIND).keySet().stream()
+                .filter(key -> key.startsWith(id + "/") && !records.containsKey(key.substring(id.length() + 1)))
+                .forEach(key -> world.send(this, new Change<>(List.of(picture.unchanged(Kind.LEFT_BEHIND, key)), List.of(Kind.LEFT_BEHIND.delete(key)), null), applied -> {}));
+    }
+
+    private void evict(VmView view) {
+        world.ask(this, world::picture, now -> {
+            if (GuardPlan.isStray(now, id, view) && records.remove(view.name(), view.epoch())) {
+                guests.remove(view.name());
+            }
+        });
+    }
+
+    /** Its worker is armed, then the registry asked; one that has died in between starts nothing. */
+    private void start(String vm, long epoch) {
+        if (!leased || !fence.allows(clockNs()) || !begins("start " + vm)) {
+            return;
+        }
+        setTimer();
+        long armedNs = timerNs;
+        Consumer<Picture> permitted = now -> {
+            waits.remove("start " + vm);
+            boolean lives = world.bug == Bug.NO_PERMIT || armedNs == DeadManTimer.NEVER || clockNs() < armedNs;
+            if (lives && now.isAt(vm, id, epoch) && Long.valueOf(epoch).equals(records.get(vm))) {
+                guests.putIfAbsent(vm, new Guest(epoch, world.invariants.recovered(vm, now)));
+            }
+        };
+        if (world.bug == Bug.NO_PERMIT) {
+            permitted.accept(picture);
+        } else {
+            world.ask(this, world::picture, permitted);
+        }
+    }
+
+    /** A batch goes to this host's disk and another's, and then its name to the registry. */
+    private void write(String vm) {
+        Guest guest = guests.get(vm);
+        SimulatedHost other = world.hosts.get(world.random.nextInt(world.hosts.size()));
+        if (other == this || !other.isHeard() || !isHeard() || !picture.isAt(vm, id, guest.epoch) || !begins("write " + vm)) {
+            return;
+        }
+        long count = ++guest.count;
+        String batch = vm + "/" + guest.epoch + "/" + count;
+        Stream.of(this, other).forEach(host -> (world.bug == Bug.LOST_FSYNC ? host.unsynced : host.synced).add(batch));
+        Change<ReplicaEntry> change = ReplicaEntry.change(picture, vm, vm, new Placement(id, guest.epoch), before -> ReplicaEntry.of(id, batch));
+        world.send(this, world.bug == Bug.NO_EPOCH_CHECK ? new Change<>(List.of(), change.then(), null) : change, applied -> {
+            waits.remove("write " + vm);
+            if (applied) {
+                world.invariants.acknowledged(vm, count);
+            }
+        });
+    }
+
+    /** Whether that batch can be read from it, now or when it is back. */
+    boolean has(String batch) {
+        return synced.contains(batch) || (powered && unsynced.contains(batch));
+    }
+}

@@ -1,0 +1,178 @@
+package dev.stardust.chaos.simulation;
+
+import java.util.ArrayList;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.registry.Change;
+import java.util.Comparator;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import dev.stardust.scheduler.host.Fence;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import dev.stardust.vm.catalog.Picture;
+import java.util.PriorityQueue;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.RegistryState;
+import java.util.SplittableRandom;
+import java.util.function.Supplier;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.registry.TxnResult;
+import dev.stardust.cluster.registry.WatchEvent;
+/** Time, the network and a registry whose log is one: Raft itself is tested apart. Times are nanoseconds. */
+final class World implements Registry {
+    static final long MS = 1_000_000;
+
+    final SplittableRandom random;
+    final Bug bug;
+    final List<SimulatedHost> hosts = new ArrayList<>();
+    final Invariants invariants = new Invariants(this);
+
+    private record Due(long atNs, long number, Runnable task) {}
+
+    private final PriorityQueue<Due> due = new PriorityQueue<>(Comparator.comparingLong(Due::atNs).thenComparingLong(Due::number));
+    private final Catalog catalog;
+    private Consumer<List<WatchEvent>> watcher;
+    private RegistryState state = RegistryState.EMPTY;
+    private long nowNs;
+    private long numbers;
+    private long term = 1;
+    private SimulatedHost leader;
+    private boolean stormy;
+
+    World(long seed, Bug bug) {
+        random = new SplittableRandom(seed);
+        this.bug = bug;
+        catalog = Catalog.of(this);
+    }
+
+    long nowNs() {
+        return nowNs;
+    }
+
+    String id() {
+        return Long.toString(++numbers);
+    }
+
+    Picture picture() {
+        return catalog.now();
+    }
+
+    /** While it is stormy messages are late by seconds now and then, and get lost. */
+    void storm(boolean on) {
+        stormy = on;
+    }
+
+    void after(long ns, Runnable task) {
+        due.add(new Due(nowNs + ns, ++numbers, task));
+    }
+
+    void every(long ns, Runnable task) {
+        after(ns, () -> {
+            task.run();
+            every(ns, task);
+        });
+    }
+
+    /** Lets so much time pass; gives how many steps that were. */
+    long run(long ns) {
+        long endNs = nowNs + ns;
+        long steps = 0;
+        for (; !due.isEmpty() && due.peek().atNs() <= endNs; steps++) {
+            Due next = due.remove();
+            nowNs = next.atNs();
+            next.task().run();
+            invariants.afterStep();
+        }
+        nowNs = endNs;
+        return steps;
+    }
+
+    private boolean hasMajority() {
+        return hosts.stream().limit(Fence.LEAST_VOTERS).filter(SimulatedHost::isHeard).count() > Fence.LEAST_VOTERS / 2;
+    }
+
+    /** A leader that is not heard goes on to think that it is one, in its old term. */
+    void elect() {
+        if ((leader == null || !leader.isHeard()) && hasMajority()) {
+            List<SimulatedHost> voters = hosts.stream().limit(Fence.LEAST_VOTERS).filter(SimulatedHost::isHeard).toList();
+            leader = voters.get(random.nextInt(voters.size()));
+            leader.leads(++term);
+        }
+    }
+
+    boolean isReachedBy(SimulatedHost host) {
+        return host.isHeard() && leader != null && leader.isHeard() && hasMajority();
+    }
+
+    private long delayNs() {
+        return (stormy && random.nextInt(25) == 0 ? random.nextLong(20_000) : 1 + random.nextLong(30)) * MS;
+    }
+
+    private boolean isLost() {
+        return stormy && random.nextInt(40) == 0;
+    }
+
+    /** Has something done at the leader, late or never; its answer comes back likewise. */
+    <T> void ask(SimulatedHost from, Supplier<T> there, Consumer<T> answered) {
+        if (!isReachedBy(from) || isLost()) {
+            return;
+        }
+        Consumer<T> hears = from.inThisLife(answered);
+        after(delayNs(), () -> {
+            if (leader.isHeard() && hasMajority()) {
+                T answer = there.get();
+                if (from.hears() && !isLost()) {
+                    after(delayNs(), () -> hears.accept(answer));
+                }
+            }
+        });
+    }
+
+    void send(SimulatedHost from, Change<?> change, Consumer<Boolean> applied) {
+        ask(from, () -> apply(new Txn(id(), change.when(), change.then())), applied);
+    }
+
+    boolean apply(Txn txn) {
+        Picture before = picture();
+        RegistryState.Applied applied = state.apply(term, state.index() + 1, txn);
+        state = applied.state();
+        if (!applied.events().isEmpty()) {
+            watcher.accept(applied.events());
+            invariants.afterChange(before, picture());
+        }
+        return applied.result().applied();
+    }
+
+    @Override
+    public CompletionStage<TxnResult> commit(Txn txn) {
+        return CompletableFuture.completedStage(new TxnResult(apply(txn), state.revision(), term));
+    }
+
+    @Override
+    public CompletionStage<RegistryState> current() {
+        return CompletableFuture.completedStage(state);
+    }
+
+    @Override
+    public RegistryState now() {
+        return state;
+    }
+
+    @Override
+    public OptionalLong leaderTerm() {
+        return OptionalLong.of(term);
+    }
+
+    @Override
+    public Optional<String> leader() {
+        return Optional.ofNullable(leader).map(host -> host.id);
+    }
+
+    @Override
+    public Watch watch(Consumer<List<WatchEvent>> listener) {
+        watcher = listener;
+        return () -> {};
+    }
+}

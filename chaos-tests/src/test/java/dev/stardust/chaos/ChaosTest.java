@@ -1,0 +1,22 @@
+package dev.stardust.chaos;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Timeout;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+@Tag("alone")
+class ChaosTest {
+    @Test
+    @Timeout(600)
+    void noVmRunsTwiceAndEachRunsAgainThroughTwoFaults() {
+        assertEquals(0, Tools.run("chaos", "--rounds", "2", "--seed", "4"));
+    }
+
+    @Test
+    @Tag("soak")
+    @Timeout(value = 6, unit = TimeUnit.HOURS)
+    void norThroughTwoHundred() {
+        assertEquals(0, Tools.run("chaos", "--rounds", "200"));
+    }
+}

@@ -1,0 +1,28 @@
+package dev.stardust.chaos.simulation;
+
+import java.util.EnumSet;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+class SimulationTest {
+    @Test
+    void noHistoryBreaksAnInvariantAndHostsDoDieInThem() {
+        List<History> all = LongStream.rangeClosed(1, 40).mapToObj(seed -> History.of(seed, Bug.NONE)).toList();
+        assertEquals(List.of(), all.stream().filter(history -> !history.breach().isEmpty()).toList());
+        assertTrue(all.stream().mapToInt(History::failovers).sum() > all.size());
+    }
+
+    @Test
+    void aSeedRepeatsItsHistory() {
+        assertEquals(History.of(7, Bug.NONE), History.of(7, Bug.NONE));
+    }
+
+    @Test
+    void eachPlantedBugIsFound() {
+        for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
+            assertTrue(SimulateCommand.finds(bug).isPresent(), bug::name);
+        }
+    }
+}

@@ -1,0 +1,35 @@
+package dev.stardust.cluster.membership;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import dev.stardust.cluster.security.Credentials;
+import org.apache.pekko.remote.artery.tcp.SSLEngineProvider;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLEngine;
+import scala.Option;
+/** TLS between actor systems. Whoever has a certificate of the cluster's authority is one of its nodes: names are not compared. */
+record ArteryTls(Credentials credentials) implements SSLEngineProvider {
+    static Config over(Config plain) {
+        return ConfigFactory.parseString("pekko.remote.artery.transport = tls-tcp").withFallback(plain);
+    }
+
+    @Override
+    public SSLEngine createServerSSLEngine(String host, int port) {
+        return credentials.engine(host, port, false);
+    }
+
+    @Override
+    public SSLEngine createClientSSLEngine(String host, int port) {
+        return credentials.engine(host, port, true);
+    }
+
+    @Override
+    public Option<Throwable> verifyClientSession(String host, SSLSession session) {
+        return Option.empty();
+    }
+
+    @Override
+    public Option<Throwable> verifyServerSession(String host, SSLSession session) {
+        return Option.empty();
+    }
+}

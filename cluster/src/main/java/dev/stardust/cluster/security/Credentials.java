@@ -1,0 +1,129 @@
+package dev.stardust.cluster.security;
+
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import java.util.function.Supplier;
+import java.util.UUID;
+import java.net.Socket;
+import java.security.cert.X509Certificate;
+import java.security.PrivateKey;
+import java.security.Principal;
+import java.security.KeyStore;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.X509TrustManager;
+import javax.net.ssl.X509ExtendedKeyManager;
+/** What a node shows others, and whom it believes. Its certificate is made anew each day, when the next connection wants it. */
+public final class Credentials extends X509ExtendedKeyManager {
+    /** The only version that is spoken. */
+    public static final String PROTOCOL = "TLSv1.3";
+
+    private static final Duration RENEWED_AFTER = Duration.ofDays(1);
+    private static final Duration LIFE = Duration.ofDays(30);
+
+    private final Authority authority;
+    private final String address;
+    private final Supplier<Instant> clock;
+    private final X509TrustManager trust;
+    private final SSLContext context;
+
+    /** By aliases that are never used again: libraries keep what they were told of one. */
+    private final Deque<Map.Entry<String, KeyStore.PrivateKeyEntry>> issued = new ArrayDeque<>();
+
+    private Instant issuedAt;
+
+    /** Those of the node at that address. */
+    public Credentials(Authority authority, String address, Supplier<Instant> clock) {
+        this.authority = authority;
+        this.address = address;
+        this.clock = clock;
+        trust = Trust.in(authority.certificate());
+        context = Trust.context(this, trust);
+    }
+
+    public Authority authority() {
+        return authority;
+    }
+
+    public X509TrustManager trust() {
+        return trust;
+    }
+
+    public SSLContext context() {
+        return context;
+    }
+
+    /** One end of a connection between nodes: both show a certificate. */
+    public SSLEngine engine(String host, int port, boolean client) {
+        SSLEngine engine = context.createSSLEngine(host, port);
+        engine.setUseClientMode(client);
+        engine.setNeedClientAuth(true);
+        engine.setEnabledProtocols(new String[] {PROTOCOL});
+        return engine;
+    }
+
+    private synchronized String alias(String... keyTypes) {
+        if (!Arrays.asList(keyTypes).contains("EC")) {
+            return null;
+        }
+        Instant now = clock.get();
+        if (issuedAt == null || Duration.between(issuedAt, now).abs().compareTo(RENEWED_AFTER) >= 0) {
+            issued.addFirst(Map.entry(UUID.randomUUID().toString(), authority.issue(address, now, LIFE)));
+            issuedAt = now;
+            if (issued.size() > 2) {
+                issued.removeLast();
+            }
+        }
+        return issued.getFirst().getKey();
+    }
+
+    private synchronized Optional<KeyStore.PrivateKeyEntry> entry(String alias) {
+        return issued.stream().filter(one -> one.getKey().equals(alias)).map(Map.Entry::getValue).findFirst();
+    }
+
+    @Override
+    public X509Certificate[] getCertificateChain(String alias) {
+        return entry(alias).map(one -> Stream.of(one.getCertificateChain()).toArray(X509Certificate[]::new)).orElse(null);
+    }
+
+    @Override
+    public PrivateKey getPrivateKey(String alias) {
+        return entry(alias).map(KeyStore.PrivateKeyEntry::getPrivateKey).orElse(null);
+    }
+
+    @Override
+    public String[] getClientAliases(String keyType, Principal[] issuers) {
+        return Stream.ofNullable(alias(keyType)).toArray(String[]::new);
+    }
+
+    @Override
+    public String[] getServerAliases(String keyType, Principal[] issuers) {
+        return getClientAliases(keyType, issuers);
+    }
+
+    @Override
+    public String chooseClientAlias(String[] keyTypes, Principal[] issuers, Socket socket) {
+        return alias(keyTypes);
+    }
+
+    @Override
+    public String chooseServerAlias(String keyType, Principal[] issuers, Socket socket) {
+        return alias(keyType);
+    }
+
+    @Override
+    public String chooseEngineClientAlias(String[] keyTypes, Principal[] issuers, SSLEngine engine) {
+        return alias(keyTypes);
+    }
+
+    @Override
+    public String chooseEngineServerAlias(String keyType, Principal[] issuers, SSLEngine engine) {
+        return alias(keyType);
+    }
+}

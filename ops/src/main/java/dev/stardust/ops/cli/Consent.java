@@ -1,0 +1,18 @@
+package dev.stardust.ops.cli;
+
+import java.io.BufferedReader;
+import java.nio.charset.Charset;
+import java.io.IOException;
+import java.io.InputStreamReader;
+/** Asks the user before something is lost. */
+final class Consent {
+    private Consent() {}
+
+    /** No answer is no. */
+    static boolean isGiven(String question) throws IOException {
+        System.err.print(question + " [y/N] ");
+        System.err.flush();
+        String answer = new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset())).readLine();
+        return answer != null && answer.strip().matches("(?i)y|yes");
+    }
+}

@@ -1,0 +1,112 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.ops.resource.Api;
+import java.util.ArrayList;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.time.temporal.ChronoUnit;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.time.Instant;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import dev.stardust.cluster.registry.Op;
+import java.io.OutputStream;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.registry.RegistryState;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.TreeMap;
+import dev.stardust.cluster.registry.Txn;
+import java.io.UncheckedIOException;
+import com.fasterxml.jackson.core.type.TypeReference;
+/** What a registry has that lives by no lease: all that a backup keeps. */
+record Entries(Map<String, String> values, long revision) {
+    /** Far more than a node's heap holds as a registry. */
+    private static final int MOST_BYTES = 128 << 20;
+
+    /** Of one transaction, well within its limits. */
+    private static final int PART_CHARS = 200_000;
+
+    private static final int PART_OPS = 1_000;
+
+    static Entries of(RegistryState state) {
+        Map<String, String> values = new TreeMap<>();
+        state.under("").stream().filter(entry -> entry.lease().isEmpty()).forEach(entry -> values.put(entry.key(), entry.value()));
+        return new Entries(values, state.revision());
+    }
+
+    static Entries of(Clusters.Backup backup) {
+        try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(Objects.requireNonNullElse(backup.entries(), new byte[0])))) {
+            return new Entries(Api.JSON.readValue(in.readNBytes(MOST_BYTES), new TypeReference<TreeMap<String, String>>() {}), backup.revision());
+        } catch (IOException e) {
+            throw new ClusterException(ErrorCode.REFUSED, "the backup is damaged: " + e.getMessage());
+        }
+    }
+
+    Clusters.Backup backup(String cluster) {
+        ByteArrayOutputStream packed = new ByteArrayOutputStream();
+        try (OutputStream out = new GZIPOutputStream(packed)) {
+            out.write(Api.JSON.writeValueAsBytes(values));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return new Clusters.Backup(cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
+    }
+
+    Picture picture() {
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : parts(values)) {
+            state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part)).state();
+        }
+        return Picture.of(state);
+    }
+
+    /**
+     * The transactions that a new registry begins with.
+     *
+     * @param hosts those that will be in it; they are not dead, though they have no lease yet
+     * @param old whether it is of a backup, which cannot tell where a VM has ended
+     */
+    List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
+        Map<String, String> next = new TreeMap<>(values);
+        next.keySet().removeIf(key -> old && Stream.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.REPLICAS, Kind.MIGRATIONS).anyMatch(kind -> key.startsWith(kind.key(""))));
+        hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
+        Stream.concat(hosts.stream(), picture().hosts().keySet().stream()).forEach(host -> next.put(Kind.RECLAIMS.key(host), ""));
+        return parts(next);
+    }
+
+    private static List<List<Op>> parts(Map<String, String> all) {
+        List<List<Op>> parts = new ArrayList<>();
+        int chars = PART_CHARS;
+        for (Map.Entry<String, String> entry : all.entrySet()) {
+            if (chars >= PART_CHARS || parts.get(parts.size() - 1).size() == PART_OPS) {
+                parts.add(new ArrayList<>());
+                chars = 0;
+            }
+            parts.get(parts.size() - 1).add(new Op.Put(entry.getKey(), entry.getValue()));
+            chars += entry.getKey().length() + entry.getValue().length();
+        }
+        return parts;
+    }
+
+    /** What comes of a registry with these hosts alone. */
+    Clusters.Recovery outcome(String from, Set<String> hosts) {
+        Picture picture = picture();
+        return new Clusters.Recovery(
+                from,
+                hosts.stream().map(picture::hostName).toList(),
+                picture.hosts().keySet().stream().filter(host -> !hosts.contains(host)).map(picture::hostName).toList(),
+                picture.placements().keySet().stream().filter(vm -> !hosts.contains(picture.placements().get(vm).host())).toList(),
+                picture.volumes().keySet().stream()
+                        .filter(volume -> !hosts.contains(picture.volumes().get(volume).host()) && picture.find(Kind.REPLICAS, volume).isEmpty())
+                        .toList());
+    }
+}

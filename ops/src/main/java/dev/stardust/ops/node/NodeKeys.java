@@ -1,0 +1,104 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.api.Door;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import java.nio.file.Path;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.launch.TokenFile;
+import javax.net.ssl.SSLContext;
+/** A node's secrets: the API token, and the authority once its cluster speaks TLS. */
+final class NodeKeys implements Door {
+    private static final String KEY_FILE = "authority.key";
+
+    private final Settings settings;
+    private volatile String token;
+    private volatile Credentials credentials;
+
+    NodeKeys(Settings settings, String token) throws IOException {
+        this.settings = settings;
+        this.token = token;
+        Path file = settings.data().resolve(KEY_FILE);
+        if (Files.exists(file)) {
+            if (OwnerOnly.isExposed(file)) {
+                throw new ClusterException(ErrorCode.REFUSED, "others may read the cluster's key: chmod 600 " + file);
+            }
+            try {
+                use(Authority.parse(Files.readString(file)));
+            } catch (IOException e) {
+                throw new ClusterException(ErrorCode.REFUSED, file + ": " + e.getMessage() + "; copy it from another node");
+            }
+        }
+    }
+
+    private void use(Authority authority) {
+        credentials = new Credentials(authority, settings.bind(), Instant::now);
+    }
+
+    /** From now on it speaks TLS. */
+    void adopt(Authority authority) throws IOException {
+        for (Path folder : List.of(settings.data(), settings.tokenFile().toAbsolutePath().getParent())) {
+            TokenFile.replace(folder.resolve(TokenFile.AUTHORITY), authority.publicText());
+        }
+        TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
+        use(authority);
+    }
+
+    /** From now on this is the API token. */
+    void adopt(String other) throws IOException {
+        if (!other.equals(token)) {
+            TokenFile.replace(settings.tokenFile(), other);
+            token = other;
+        }
+    }
+
+    /** Null while it speaks plain text. */
+    Credentials credentials() {
+        return credentials;
+    }
+
+    /** Fails with REFUSED if it has none. */
+    Authority authority() {
+        if (credentials == null) {
+            throw new ClusterException(ErrorCode.REFUSED, "this cluster speaks plain text, and nodes join it with its token file: 'stardust cluster secure' changes that");
+        }
+        return credentials.authority();
+    }
+
+    /** Refuses a cluster in plain text where others could get into it. */
+    void requireSafe() {
+        if (credentials == null && settings.needsTls()) {
+            throw new ClusterException(ErrorCode.REFUSED, "--bind " + settings.bind() + " is reachable from outside and the cluster speaks no TLS: join with a --token,"
+                    + " or start the node with --insecure if that network is yours alone; 'stardust cluster secure' switches TLS on");
+        }
+    }
+
+    /** A client of another node, as this one speaks. */
+    ApiClient client(String address) {
+        return new ApiClient(address, token, tls().orElse(null));
+    }
+
+    @Override
+    public String token() {
+        return token;
+    }
+
+    @Override
+    public Optional<SSLContext> tls() {
+        return Optional.ofNullable(credentials).map(Credentials::context);
+    }
+
+    @Override
+    public boolean takesPlainText() {
+        return credentials == null && settings.insecure();
+    }
+}

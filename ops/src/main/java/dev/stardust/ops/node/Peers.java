@@ -1,0 +1,49 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.resource.Clusters;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.protocol.Daemons;
+import java.util.function.Function;
+import dev.stardust.ops.member.Identity;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.vm.catalog.Picture;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeMap;
+/** The other nodes of a cluster by HTTP, which works also where registry and actors do not. Calls block. */
+record Peers(Seat seat, NodeKeys keys) {
+    private static final long ANSWER_S = 6;
+
+    /** A node that answers. */
+    record Peer(String host, String address, Clusters.Standing standing) {}
+
+    /** Addresses of the other hosts' APIs, by their ids. */
+    Map<String, String> others(Picture picture) {
+        Map<String, String> all = new TreeMap<>();
+        picture.hosts().forEach((id, host) -> all.put(id, host.address().host() + ":" + host.address().httpPort()));
+        all.remove(seat.identity().hostId());
+        return all;
+    }
+
+    /** Those of them that answer as this node speaks. */
+    List<Peer> answering(Map<String, String> hosts) {
+        return answering(hosts, keys::client);
+    }
+
+    /** Those of them that answer such a client, as the hosts that they were. */
+    List<Peer> answering(Map<String, String> hosts, Function<String, ApiClient> clients) {
+        Identity self = seat.identity();
+        List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
+                .map(host -> CompletableFuture.supplyAsync(
+                                () -> new Peer(host.getKey(), host.getValue(), clients.apply(host.getValue()).askWith("host=" + self.hostId(), Clusters.STANDING, null)),
+                                task -> Daemons.named("peer").newThread(task).start())
+                        .completeOnTimeout(null, ANSWER_S, TimeUnit.SECONDS)
+                        .exceptionally(silent -> null))
+                .toList();
+        return asked.stream()
+                .map(CompletableFuture::join)
+                .filter(peer -> peer != null && peer.host().equals(peer.standing().host()) && self.cluster().equals(peer.standing().cluster()))
+                .toList();
+    }
+}

@@ -1,0 +1,193 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.resource.Clusters;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.FileWork;
+import java.nio.file.Files;
+import java.io.IOException;
+import dev.stardust.ops.member.Identity;
+import java.time.Instant;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.Map;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.cluster.registry.Op;
+import java.nio.file.Path;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.registry.RegistryState;
+import java.util.concurrent.ScheduledExecutorService;
+import dev.stardust.chunk.file.SealedJson;
+import java.util.Set;
+import dev.stardust.ops.member.Settings;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeSet;
+/** Makes a new registry when the majority of the old one is lost, and has a node follow one that another has made. Calls block. */
+final class Recoveries implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Recoveries.class);
+    private static final long LOOK_MS = 2_000;
+    private static final long JOINED_WITHIN_NS = TimeUnit.MINUTES.toNanos(2);
+
+    private final Settings settings;
+    private final Seat seat;
+    private final NodeKeys keys;
+    private final Peers peers;
+    private final ScheduledExecutorService thread = Daemons.one("rejoin");
+
+    /** The API of a member that has said that it makes a new registry, which this one's may not know; or null. */
+    private volatile String announced;
+
+    Recoveries(Settings settings, Seat seat, NodeKeys keys) {
+        this.settings = settings;
+        this.seat = seat;
+        this.keys = keys;
+        peers = new Peers(seat, keys);
+    }
+
+    /** From now on it looks for its cluster while it misses hosts of it. */
+    void watch() {
+        Daemons.every(thread, LOOK_MS, "finding the cluster", () -> FileWork.done(this::look));
+    }
+
+    private Void look() throws IOException {
+        Member member = seat.now().orElse(null);
+        Picture picture = member != null ? member.catalog().now() : Picture.of(seat.state());
+        Map<String, String> missed = peers.others(picture);
+        if (member != null && !member.isCutOff()) {
+            missed.keySet().removeAll(picture.living());
+        }
+        try {
+            for (Peers.Peer peer : peers.answering(missed)) {
+                if (follow(peer.address(), peer.standing())) {
+                    return null;
+                }
+            }
+            if (member == null && announced != null && follow(announced, keys.client(announced).askWith("host=" + seat.identity().hostId(), Clusters.STANDING, null))) {
+                return null;
+            }
+            if (announced == null) {
+                seat.retry();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return null;
+    }
+
+    private boolean follow(String address, Clusters.Standing standing) throws IOException, InterruptedException {
+        if (standing.removed() && seat.now().isEmpty()) {
+            seat.left().completeExceptionally(new ClusterException(ErrorCode.REFUSED, "this host was removed by 'node rm': start it with an empty data folder"));
+            return true;
+        }
+        if (standing.removed() || !standing.member() || standing.generation() <= seat.identity().generation()) {
+            return false;
+        }
+        LOG.warn("the cluster was recovered: this node joins its new registry at {}", address);
+        seat.join(seat.identity().inGeneration(standing.generation()), Sponsor.at(keys.client(address)));
+        announced = null;
+        return true;
+    }
+
+    /** Another node makes a new registry. */
+    void expect(String member) throws IOException {
+        announced = member;
+        CompletableFuture.delayedExecutor(JOINED_WITHIN_NS, TimeUnit.NANOSECONDS).execute(() -> announced = null);
+        seat.stepAside();
+    }
+
+    Clusters.Standing standing(String asker) {
+        RegistryState state = seat.state();
+        Identity self = seat.identity();
+        return new Clusters.Standing(self.hostId(), self.cluster(), self.generation(), state.revision(),
+                seat.now().filter(member -> !member.isCutOff() && member.speaksTls() == keys.tls().isPresent()).isPresent(), state.get(Kind.REMOVED.key(asker)).isPresent());
+    }
+
+    Clusters.Backup backup() {
+        if (seat.state().revision() == 0) {
+            seat.member(); // Says why there is none.
+        }
+        seat.now().ifPresent(member -> member.catalog().shown().toCompletableFuture().join());
+        return Entries.of(seat.state()).backup(seat.identity().cluster());
+    }
+
+    /** Restores the backup that was put into the data folder, if there is one. */
+    boolean restorePending() throws IOException, InterruptedException {
+        Path file = settings.data().resolve(Clusters.Backup.PENDING);
+        if (!Files.exists(file)) {
+            return false;
+        }
+        recover(new Clusters.Recover(true, SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)), false);
+        Files.delete(file);
+        return true;
+    }
+
+    /** @param waits whether it returns only once the others have joined */
+    Clusters.Recovery recover(Clusters.Recover request, boolean waits) throws IOException, InterruptedException {
+        Identity self = seat.identity();
+        Clusters.Backup source = request.backup() == null ? backup() : request.backup();
+        if (!self.cluster().equals(source.cluster())) {
+            throw new ClusterException(ErrorCode.REFUSED, "the backup is of cluster " + source.cluster() + ", and this node has none of its chunks: restore it on a host of that cluster");
+        }
+        Map<String, String> others = peers.others(Picture.of(seat.state()));
+        others.putAll(peers.others(Entries.of(source).picture()));
+        List<Peers.Peer> living = peers.answering(others);
+        String from = request.backup() == null ? settings.name() : "the backup of " + source.made();
+        if (request.backup() == null) {
+            requireNoMajority(living);
+            for (Peers.Peer peer : living) {
+                if (peer.standing().generation() == self.generation() && peer.standing().revision() > source.revision()) {
+                    source = keys.client(peer.address()).ask(Clusters.BACKUP, null);
+                    from = Entries.of(source).picture().hostName(peer.host());
+                }
+            }
+        }
+        Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
+        living.forEach(peer -> hosts.add(peer.host()));
+        Entries entries = Entries.of(source);
+        if (request.confirmed()) {
+            long newest = living.stream().mapToLong(peer -> peer.standing().generation()).reduce(self.generation(), Math::max);
+            List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
+            refound(self.inGeneration(Math.max(newest + 1, Instant.now().getEpochSecond())), parts, living);
+            if (waits) {
+                awaitAll(hosts);
+            }
+        }
+        return entries.outcome(from, hosts);
+    }
+
+    private void requireNoMajority(List<Peers.Peer> living) {
+        if (standing("").member() || living.stream().anyMatch(peer -> peer.standing().member())) {
+            throw new ClusterException(ErrorCode.CONFLICT, "the cluster has a majority, or had one seconds ago: 'stardust node rm' removes hosts that are lost");
+        }
+    }
+
+    private void refound(Identity next, List<List<Op>> entries, List<Peers.Peer> living) throws IOException, InterruptedException {
+        // While there may still be a majority to hear of it.
+        living.stream().filter(peer -> peer.standing().member()).forEach(peer -> keys.client(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
+        seat.now().filter(member -> !member.isCutOff()).ifPresent(member -> member.keepers().rest(Securing.PAUSE).toCompletableFuture().join());
+        Nodes.Join here = new Nodes.Join(settings.bind() + ":" + settings.portBase());
+        living.forEach(peer -> keys.client(peer.address()).ask(Clusters.REJOIN, here));
+        seat.found(next, entries);
+        seat.member().keepers().events().add("cluster", "", "the registry was made anew on this host");
+    }
+
+    private void awaitAll(Set<String> hosts) throws InterruptedException {
+        long endNs = System.nanoTime() + JOINED_WITHIN_NS;
+        while (!seat.member().catalog().now().living().containsAll(hosts)) {
+            if (System.nanoTime() - endNs > 0) {
+                throw new ClusterException(ErrorCode.TIMEOUT, "the new registry is there, but not all hosts have joined it: see 'stardust node ls' and their logs");
+            }
+            Thread.sleep(LOOK_MS / 10);
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}

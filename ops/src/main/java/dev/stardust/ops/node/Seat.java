@@ -1,0 +1,208 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.membership.HostAddress;
+import java.io.IOException;
+import dev.stardust.ops.member.Identity;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.cluster.registry.Op;
+import java.util.Optional;
+import java.nio.file.Path;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.ops.member.Settings;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import dev.stardust.cluster.registry.Txn;
+import java.util.UUID;
+import dev.stardust.vm.worker.WorkerLauncher;
+/** A node's place in its cluster: its registry and its parts, which are started anew in the same process when that changes. Calls block. */
+final class Seat implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Seat.class);
+    private static final long ADDED_TIMEOUT_MS = 30_000;
+    private static final long STARTS_WITHIN_S = 15;
+
+    private final Settings settings;
+    private final NodeKeys keys;
+    private final WorkerLauncher launcher;
+    private final CompletableFuture<Void> left = new CompletableFuture<>();
+    private volatile Identity identity;
+    private volatile RaftRegistry registry;
+    private volatile Member member;
+    private volatile CompletableFuture<Void> seated = new CompletableFuture<>();
+    private volatile boolean waits;
+    private volatile boolean closed;
+
+    Seat(Settings settings, NodeKeys keys, Identity identity, WorkerLauncher launcher) {
+        this.settings = settings;
+        this.keys = keys;
+        this.identity = identity;
+        this.launcher = launcher;
+    }
+
+    Identity identity() {
+        return identity;
+    }
+
+    HostAddress address() {
+        return HostAddress.ofPortBase(settings.bind(), settings.portBase());
+    }
+
+    Optional<Member> now() {
+        return Optional.ofNullable(member);
+    }
+
+    /** What its registry has, however old that is. */
+    RegistryState state() {
+        RaftRegistry open = registry;
+        return open == null ? RegistryState.EMPTY : open.now();
+    }
+
+    /** Completes when it has left its cluster, and fails when it cannot be in it any more. */
+    CompletableFuture<Void> left() {
+        return left;
+    }
+
+    /** Waits a little for a node that is starting: it listens before it has its place. */
+    Member member() {
+        if (member == null && !identity.cluster().isEmpty() && !waits) {
+            seated.copy().completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS).join();
+        }
+        return now().orElseThrow(() -> new ClusterException(ErrorCode.REFUSED,
+                identity.cluster().isEmpty()
+                        ? "this node is in no cluster: stardust cluster init, or stardust cluster join MEMBER"
+                        : waits ? "this node waits for a majority of the voters: start them, or 'stardust cluster recover' if they are lost"
+                        : "this node is still taking its place in the cluster: try again in a moment"));
+    }
+
+    /** Takes the place that it had; without a majority it waits for one. */
+    synchronized void resume() throws IOException, InterruptedException {
+        keys.requireSafe();
+        try {
+            become(open(identity, RaftSettings::joining, true));
+        } catch (IOException e) {
+            if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
+                throw e;
+            }
+            LOG.warn("this node waits for a majority of the voters; 'stardust cluster recover' makes a new one if they are lost");
+            waitForMajority();
+        }
+    }
+
+    private void waitForMajority() throws IOException {
+        open(identity, RaftSettings::joining, true);
+        waits = true;
+    }
+
+    /** Takes its place if it waits for a majority, and there is one by now. */
+    synchronized void retry() throws IOException, InterruptedException {
+        if (waits && registry != null && registry.leader().isPresent()) {
+            vacate();
+            resume();
+        }
+    }
+
+    /** Starts its parts anew, once something that they are made with has changed. */
+    synchronized void renew() throws IOException, InterruptedException {
+ vacate();
+ resume();
+ }
+
+    /** Makes a registry of itself alone, with these entries, and takes its place in that. */
+    synchronized void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
+        replace(next, RaftSettings::first, fresh -> {
+            for (List<Op> part : entries) {
+                fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part)).toCompletableFuture().join();
+            }
+        });
+    }
+
+    /** Takes a place in the registry of a member. */
+    synchronized void join(Identity next, Sponsor sponsor) throws IOException, InterruptedException {
+        replace(next, RaftSettings::joining, fresh -> {
+            sponsor.admit(new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
+            fresh.awaitAdded(ADDED_TIMEOUT_MS);
+        });
+    }
+
+    /** Ends its parts, so that none of them meets those of another registry; it waits for that one. */
+    synchronized void stepAside() throws IOException {
+        vacate();
+        waitForMajority();
+    }
+
+    private interface Beginning {
+        RaftSettings of(String peerId, String address, UUID group, Path folder);
+    }
+
+    private interface Entering {
+        void into(RaftRegistry fresh) throws InterruptedException;
+    }
+
+    /** The registry of before stays on the disk, and is the node's until the new one has it. */
+    private void replace(Identity next, Beginning how, Entering entering) throws IOException, InterruptedException {
+        keys.requireSafe();
+        vacate();
+        try {
+            entering.into(open(next, how, false));
+            next.save(settings.data());
+        } catch (IOException | RuntimeException | InterruptedException e) {
+            vacate();
+            if (!identity.cluster().isEmpty()) {
+                waitForMajority();
+            }
+            throw e;
+        }
+        identity = next;
+        become(registry);
+    }
+
+    private RaftRegistry open(Identity as, Beginning how, boolean existing) throws IOException {
+        if (closed) {
+            throw new IOException("the node ends");
+        }
+        RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
+        registry = RaftRegistry.start(existing ? raft.existing() : raft, keys.credentials());
+        return registry;
+    }
+
+    private void become(RaftRegistry open) throws IOException, InterruptedException {
+        try {
+            member = Member.start(settings, identity, open, launcher, WorkerMain.class, keys.credentials());
+        } finally {
+            registry = member == null ? null : open; // One that fails has closed it.
+        }
+        var unused = member.left().thenRun(() -> left.complete(null));
+        seated.complete(null);
+        LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());
+    }
+
+    private void vacate() {
+        Member was = member;
+        seated = seated.isDone() ? new CompletableFuture<>() : seated;
+        waits = false;
+        member = null;
+        if (was != null) {
+            was.close();
+        } else if (registry != null) {
+            registry.close();
+        }
+        registry = null;
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        synchronized (this) {
+            vacate();
+        }
+    }
+}
