@@ -1,8 +1,8 @@
 package dev.stardust.chaos;
 
+import dev.stardust.chaos.bench.Benches;
 import dev.stardust.chaos.fault.ChaosCommand;
 import dev.stardust.chaos.simulation.SimulateCommand;
-import dev.stardust.chaos.bench.Benches;
 import dev.stardust.chaos.soak.Soaks;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -29,8 +29,8 @@ public final class Tools implements Callable<Integer> {
         CommandLine line = new CommandLine(new Tools())
                 .addSubcommand(group("bench", "Measures; the report goes to target/reports/.", Benches.all()))
                 .addSubcommand(group("soak", "Runs for long; the report goes to target/reports/.", Soaks.all()))
-.addSubcommand(new SimulateCommand())
-.addSubcommand(new ChaosCommand());
+                .addSubcommand(new SimulateCommand())
+                .addSubcommand(new ChaosCommand());
         line.setExecutionExceptionHandler((failure, command, parsed) -> {
             if (failure instanceof ToolException e) {
                 command.getErr().println("stardust: " + e.getMessage());

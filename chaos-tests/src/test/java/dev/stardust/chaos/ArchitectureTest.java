@@ -76,8 +76,8 @@ class ArchitectureTest {
                                     "dev.stardust.hypervisor.boot..",
                                     // What system this machine has.
                                     "dev.stardust.hypervisor.libc..",
- // Whom it believes.
- "dev.stardust.cluster.security..",
+                                    // Whom it believes.
+                                    "dev.stardust.cluster.security..",
                                     // Volumes served to programs on this machine.
                                     "dev.stardust.hypervisor.nbd..",
                                     "dev.stardust.vm.disk..",
@@ -93,8 +93,8 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.volume..",
                                     "dev.stardust.chunk.manifest..",
                                     "dev.stardust.chunk.store..",
- // Backups.
- "dev.stardust.chunk.file..",
+                                    // Backups.
+                                    "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",
                                     // What the API is made of.
                                     "dev.stardust.ops.resource..",

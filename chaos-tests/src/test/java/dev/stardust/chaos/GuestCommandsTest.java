@@ -64,7 +64,8 @@ class GuestCommandsTest {
                 .ok();
         // Named as a kernel of the user's, it may have an agent.
         String kernel = TestGuest.extract(folder).toString();
-        cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name()).ok();
+        cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name())
+                .ok();
         Path program = folder.resolve("stardust-agent");
         Path source = Cli.home().resolve("vm-actor/src/agent/build.sh");
         External.run(60, List.of(source.toString(), program.toString()));

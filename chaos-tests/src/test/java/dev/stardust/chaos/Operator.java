@@ -1,11 +1,12 @@
 package dev.stardust.chaos;
 
-import java.nio.file.Files;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
 import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.ProcessTable;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.ProcessTable;
+import java.nio.file.Files;
+import java.util.List;
+
 /** Somebody at a cluster of processes: types commands to one node, and waits for what comes of them. */
 public record Operator(LocalCluster nodes, Member at) {
     /** How long anything may take. */

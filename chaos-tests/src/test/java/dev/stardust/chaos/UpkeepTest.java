@@ -1,31 +1,33 @@
 package dev.stardust.chaos;
 
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import java.util.stream.Collectors;
-import dev.stardust.ops.member.FileWork;
-import java.nio.file.Files;
-import dev.stardust.ops.demo.GuestLog;
-import java.util.HexFormat;
-import java.io.IOException;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
-import java.security.MessageDigest;
-import java.nio.file.Path;
-import java.util.Random;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import dev.stardust.chaos.fault.TestCluster;
-import org.junit.jupiter.api.Timeout;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.member.FileWork;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Three hosts that look after their VMs, as an operator meets them. */
 @Tag("alone")
 @Timeout(300)
@@ -55,19 +57,26 @@ class UpkeepTest {
     }
 
     private static String file(String name, String top, String... vms) {
-        return "name: " + name + "\n" + top + "\nvms:\n" + Stream.of(vms).map(vm -> "  - {memory: 32MiB, " + vm + "}\n").collect(Collectors.joining());
+        return "name: " + name + "\n" + top + "\nvms:\n"
+                + Stream.of(vms).map(vm -> "  - {memory: 32MiB, " + vm + "}\n").collect(Collectors.joining());
     }
 
     private static void killWorker(String vm) {
-        ProcessHandle.of(Long.parseLong(operator.of(vm, "workerPid"))).orElseThrow().destroyForcibly();
+        ProcessHandle.of(Long.parseLong(operator.of(vm, "workerPid")))
+                .orElseThrow()
+                .destroyForcibly();
     }
 
     @Test
     void vmsStartAgainAsTheirPoliciesSayAndNotOnceTheyAreStopped() throws Exception {
-        operator.with("deploy", file("lives", "",
-                        "name: again, restart: always, args: run_s=1",
-                        "name: once, args: run_s=1",
-                        "name: twice, restart: 'on-failure:1', isolation: strict, args: " + IDLE))
+        operator.with(
+                        "deploy",
+                        file(
+                                "lives",
+                                "",
+                                "name: again, restart: always, args: run_s=1",
+                                "name: once, args: run_s=1",
+                                "name: twice, restart: 'on-failure:1', isolation: strict, args: " + IDLE))
                 .ok();
         killWorker("twice");
         operator.await("/vms/twice", "restarts", "1");
@@ -79,27 +88,38 @@ class UpkeepTest {
         operator.await("/vms/again", "state", "stopped");
         assertEquals("", operator.of("again", "reason"));
         assertEquals("ended", operator.of("once", "state"));
-        assertTrue(operator.out("events again").matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*POST /vms/again/stop, by \\S*127.0.0.1.*"));
+        assertTrue(operator.out("events again")
+                .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*POST /vms/again/stop, by \\S*127.0.0.1.*"));
         operator.out("deployment rm lives");
     }
 
     @Test
     void aFrozenHostsVmIsKilledBeforeAnotherStartsItAndItsOthersLiveOn() throws Exception {
         String there = ", image: small, placement: {prefer: {rack: node-3}}, args: ";
-        operator.with("deploy", file("fence", "", "name: web, restart: always" + there + "disk_kibs=64 hb_ms=200", "name: pet" + there + IDLE)).ok();
+        operator.with(
+                        "deploy",
+                        file(
+                                "fence",
+                                "",
+                                "name: web, restart: always" + there + "disk_kibs=64 hb_ms=200",
+                                "name: pet" + there + IDLE))
+                .ok();
         Member frozen = cluster.nodes().member("node-3");
         operator.awaitGuarded("web");
         assertTrue(operator.out("explain pet").contains("no other host starts it: it has no restart policy"));
-        ProcessHandle guarded = ProcessHandle.of(Long.parseLong(operator.of("web", "workerPid"))).orElseThrow();
+        ProcessHandle guarded = ProcessHandle.of(Long.parseLong(operator.of("web", "workerPid")))
+                .orElseThrow();
         String other = operator.of("pet", "workerPid");
 
         Operator.signal("STOP", LocalCluster.nodeProcesses(frozen));
         try {
             operator.await("/vms/web", "epoch", "2");
-            assertEquals(List.of(other), LocalCluster.workerProcesses(frozen).stream()
-                    .map(worker -> Long.toString(worker.pid()))
-                    .filter(pid -> pid.equals(other) || pid.equals(Long.toString(guarded.pid())))
-                    .toList());
+            assertEquals(
+                    List.of(other),
+                    LocalCluster.workerProcesses(frozen).stream()
+                            .map(worker -> Long.toString(worker.pid()))
+                            .filter(pid -> pid.equals(other) || pid.equals(Long.toString(guarded.pid())))
+                            .toList());
             operator.await("/vms/web", "state", "running");
             assertTrue(operator.out("explain web").contains("its host node-3 died"));
             operator.type("prune").refused(6, "node-3", "may need any chunk");
@@ -117,23 +137,38 @@ class UpkeepTest {
     void aDeploymentIsPlannedScaledRolledOutAndBack() throws Exception {
         String update = "update: {maxUnavailable: 2, healthyS: 3, deadlineS: 60}";
         String apart = "name: app, count: 3, placement: {apart: true}, args: ";
-        String id = operator.with("plan -o json", file("shop", update, apart + IDLE)).json().path("id").asText();
+        String id = operator.with("plan -o json", file("shop", update, apart + IDLE))
+                .json()
+                .path("id")
+                .asText();
         operator.out("deploy --plan " + id);
         operator.type("deploy --plan " + id).refused(4, "has changed since");
-        assertEquals(3, Stream.of(1, 2, 3).map(n -> operator.of("app-" + n, "host")).distinct().count());
+        assertEquals(
+                3,
+                Stream.of(1, 2, 3)
+                        .map(n -> operator.of("app-" + n, "host"))
+                        .distinct()
+                        .count());
         operator.type("deployment scale shop app=4").refused(6, "are to be apart");
 
         String third = operator.of("app-3", "uptimeMs");
         Cli.Answer bad = operator.with("deploy", file("shop", update, apart + "run_s=1"));
-        assertTrue(bad.code() == 1 && bad.err().contains("app-1: it has ended") && bad.err().contains("rolled back: 2 changed VMs"), bad::toString);
+        assertTrue(
+                bad.code() == 1
+                        && bad.err().contains("app-1: it has ended")
+                        && bad.err().contains("rolled back: 2 changed VMs"),
+                bad::toString);
         assertEquals("running " + IDLE, operator.of("app-1", "state") + " " + operator.of("app-1", "args"));
-        assertTrue(Long.parseLong(operator.of("app-3", "uptimeMs")) > Long.parseLong(third) + 1_000, "the third was not touched");
+        assertTrue(
+                Long.parseLong(operator.of("app-3", "uptimeMs")) > Long.parseLong(third) + 1_000,
+                "the third was not touched");
 
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
         operator.out("deployment rollback shop");
         assertEquals("running", operator.of("app-2", "state"));
-        assertTrue(operator.out("deployment history shop").matches("(?s).*\n1 .*by plan " + id + "\n2 .*scale to app=1\n3 .*rollback to 1\n"));
+        assertTrue(operator.out("deployment history shop")
+                .matches("(?s).*\n1 .*by plan " + id + "\n2 .*scale to app=1\n3 .*rollback to 1\n"));
         operator.out("deployment quota shop --memory 100MiB");
         operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "over its quota");
         operator.type("deployment rm shop").refused(4, "--force");
@@ -147,18 +182,29 @@ class UpkeepTest {
         for (String host : List.of("node-2", "node-3")) {
             cluster.api().post("/nodes/" + host + "/drain", Map.of());
         }
-        operator.with("deploy", "name: load\nvms:\n- {name: big, count: 2, memory: 600MiB, args: " + IDLE + "}\n"
-                        + "- {name: fixed, memory: 600MiB, rebalance: false, args: " + IDLE + "}\n").ok();
+        operator.with(
+                        "deploy",
+                        "name: load\nvms:\n- {name: big, count: 2, memory: 600MiB, args: " + IDLE + "}\n"
+                                + "- {name: fixed, memory: 600MiB, rebalance: false, args: " + IDLE + "}\n")
+                .ok();
         operator.out("node ready node-2");
         String plan = operator.out("rebalance --dry-run");
-        assertTrue(plan.matches("(?s).*\nbig-. +node-1 +node-2 .* % full, node-2 0 %\nfixed stays: it has 'rebalance: false'\n"), plan);
+        assertTrue(
+                plan.matches(
+                        "(?s).*\nbig-. +node-1 +node-2 .* % full, node-2 0 %\nfixed stays: it has 'rebalance: false'\n"),
+                plan);
         operator.out("rebalance");
         operator.out("node ready node-3");
         operator.out("cluster set rebalance-after 1");
         operator.out("cluster set rebalance on");
         operator.await("/vms", "", "\"host\":\"node-3\"");
         operator.await("/rebalance", "", "\"moves\":[]");
-        assertEquals(3, Stream.of("big-1", "big-2", "fixed").map(vm -> operator.of(vm, "host")).distinct().count());
+        assertEquals(
+                3,
+                Stream.of("big-1", "big-2", "fixed")
+                        .map(vm -> operator.of(vm, "host"))
+                        .distinct()
+                        .count());
         assertTrue(operator.out("explain big-1").contains("it was moved from node-1, for balance"));
         operator.out("cluster set rebalance off");
         operator.out("deployment rm --force load");
@@ -173,7 +219,12 @@ class UpkeepTest {
         operator.out("image rm unused");
         long before = diskBytes();
         JsonNode freed = operator.type("prune -o json").json().path("bytes");
-        assertTrue(freed.path("node-1").asLong() + freed.path("node-2").asLong() + freed.path("node-3").asLong() >= 2L * used.length, freed::toString);
+        assertTrue(
+                freed.path("node-1").asLong()
+                                + freed.path("node-2").asLong()
+                                + freed.path("node-3").asLong()
+                        >= 2L * used.length,
+                freed::toString);
         assertTrue(before - diskBytes() >= 1.9 * used.length, "the disks have it back");
 
         operator.out("rm --force reader");
@@ -181,8 +232,12 @@ class UpkeepTest {
         operator.out("prune");
         operator.out("run --name later --host node-3 --from kept");
         Path log = cluster.nodes().member("node-3").serialLog("later");
-        LocalCluster.await("it has read its disk", Operator.LIMIT_MS, () -> GuestLog.read(log).diskSha256().isPresent());
-        assertEquals(HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(used)), GuestLog.read(log).diskSha256().orElseThrow());
+        LocalCluster.await("it has read its disk", Operator.LIMIT_MS, () -> GuestLog.read(log)
+                .diskSha256()
+                .isPresent());
+        assertEquals(
+                HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(used)),
+                GuestLog.read(log).diskSha256().orElseThrow());
 
         operator.out("rm --force later");
         operator.out("snapshot rm kept");
@@ -195,13 +250,25 @@ class UpkeepTest {
     private static byte[] image(String name, long seed) throws IOException {
         byte[] bytes = new byte[8 << 20];
         new Random(seed).nextBytes(bytes);
-        cluster.job("/images", Map.of("name", name, "path", Files.write(folder.resolve(name), bytes).toRealPath().toString()));
+        cluster.job(
+                "/images",
+                Map.of(
+                        "name",
+                        name,
+                        "path",
+                        Files.write(folder.resolve(name), bytes).toRealPath().toString()));
         return bytes;
     }
 
     private static long diskBytes() {
         return cluster.members().stream()
-                .mapToLong(host -> Long.parseLong(FileWork.done(() -> External.run(10, List.of("du", "-sB1", host.data().resolve("segments").toString()))).split("\\s", 2)[0]))
+                .mapToLong(host -> Long.parseLong(FileWork.done(() -> External.run(
+                                10,
+                                List.of(
+                                        "du",
+                                        "-sB1",
+                                        host.data().resolve("segments").toString())))
+                        .split("\\s", 2)[0]))
                 .sum();
     }
 }

@@ -14,7 +14,7 @@ public final class Benches {
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
         all.put("cluster", new ClusterCommand());
- all.put("copy", new CopyCommand());
+        all.put("copy", new CopyCommand());
         all.put("exits", new ExitsCommand());
         all.put("migrate", new MigratePart());
         all.put("podman", new PodmanCommand());

@@ -1,33 +1,38 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.ops.cli.ApiClient;
-import java.util.Arrays;
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
-import dev.stardust.scheduler.placement.Decision;
-import dev.stardust.scheduler.placement.Demand;
-import dev.stardust.scheduler.host.Fence;
-import java.nio.file.Files;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.scheduler.placement.HostView;
-import java.io.IOException;
-import java.util.stream.IntStream;
-import dev.stardust.ops.cli.Jobs;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Locale;
-import dev.stardust.chaos.report.MachineDescription;
-import java.util.Map;
-import picocli.CommandLine.Option;
-import java.nio.file.Path;
-import dev.stardust.scheduler.placement.Placer;
-import dev.stardust.chaos.report.Report;
-import java.util.Set;
-import java.util.SplittableRandom;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-@Command(name = "cluster", mixinStandardHelpOptions = true, description = "Placements of a million VMs on 10,000 hosts that are not there, and a real deployment through three voters.")
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.scheduler.placement.Decision;
+import dev.stardust.scheduler.placement.Demand;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.catalog.HostState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.stream.IntStream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "cluster",
+        mixinStandardHelpOptions = true,
+        description =
+                "Placements of a million VMs on 10,000 hosts that are not there, and a real deployment through three voters.")
 final class ClusterCommand implements Callable<Integer> {
     private static final int HOSTS = 10_000;
     private static final int PLACED = 1_000_000;
@@ -39,7 +44,8 @@ final class ClusterCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Report report = new Report("bench-cluster", "Placement", "./stardust bench cluster --vms " + vms, System.out).add(MachineDescription.text());
+        Report report = new Report("bench-cluster", "Placement", "./stardust bench cluster --vms " + vms, System.out)
+                .add(MachineDescription.text());
         report.add(placements()).add(deployment()).write(Report.home());
         return 0;
     }
@@ -47,12 +53,22 @@ final class ClusterCommand implements Callable<Integer> {
     private static String placements() {
         SplittableRandom random = new SplittableRandom(1);
         Placer placer = new Placer(IntStream.range(0, HOSTS)
-                .mapToObj(n -> new HostView("id-" + n, "host-" + n, HostState.ALIVE, 65_536 << random.nextInt(3), 0, 0, List.of("kvm"), Map.of(), Set.of()))
+                .mapToObj(n -> new HostView(
+                        "id-" + n,
+                        "host-" + n,
+                        HostState.ALIVE,
+                        65_536 << random.nextInt(3),
+                        0,
+                        0,
+                        List.of("kvm"),
+                        Map.of(),
+                        Set.of()))
                 .toList());
         long[] tookNs = new long[PLACED];
         for (int n = 0; n < PLACED; n++) {
             int mib = 128 << random.nextInt(5);
-            Demand demand = new Demand("vm-" + n, host -> mib, "", "kvm", n / GROUP % 4 == 0 ? "group-" + n / GROUP : "", Set.of());
+            Demand demand = new Demand(
+                    "vm-" + n, host -> mib, "", "kvm", n / GROUP % 4 == 0 ? "group-" + n / GROUP : "", Set.of());
             long beganNs = System.nanoTime();
             if (placer.place(demand) instanceof Decision.Refused) {
                 throw new ToolException(ToolException.INTERNAL, "VM " + n + " found no host");
@@ -60,8 +76,13 @@ final class ClusterCommand implements Callable<Integer> {
             tookNs[n] = System.nanoTime() - beganNs;
         }
         Arrays.sort(tookNs);
-        return String.format(Locale.ROOT, "The placer alone, %,d VMs on %,d hosts, a quarter of them spread: %,.0f a second, p99 %.3f ms.",
-                PLACED, HOSTS, PLACED / (Arrays.stream(tookNs).sum() / 1e9), tookNs[PLACED / 100 * 99] / 1e6);
+        return String.format(
+                Locale.ROOT,
+                "The placer alone, %,d VMs on %,d hosts, a quarter of them spread: %,.0f a second, p99 %.3f ms.",
+                PLACED,
+                HOSTS,
+                PLACED / (Arrays.stream(tookNs).sum() / 1e9),
+                tookNs[PLACED / 100 * 99] / 1e6);
     }
 
     private String deployment() throws IOException {
@@ -73,12 +94,22 @@ final class ClusterCommand implements Callable<Integer> {
             IntStream.rangeClosed(1, Fence.LEAST_VOTERS).forEach(n -> nodes.add(n, ports));
             nodes.form(START_MS);
             ApiClient api = nodes.client(nodes.members().get(0));
-            String file = "{name: many, vms: [{name: vm, count: " + vms + ", memory: 8MiB, hypervisor: kvm, args: rate_mibs=0 disk_read=0 hb_ms=60000 tick_us=1000000}]}";
+            String file = "{name: many, vms: [{name: vm, count: " + vms
+                    + ", memory: 8MiB, hypervisor: kvm, args: rate_mibs=0 disk_read=0 hb_ms=60000 tick_us=1000000}]}";
             long beganNs = System.nanoTime();
             JsonNode deployed = Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
             double seconds = (System.nanoTime() - beganNs) / 1e9;
-            long running = deployed.path("vms").valueStream().filter(vm -> vm.path("state").asText().equals("running")).count();
-            return String.format(Locale.ROOT, "One deploy through three voters on this machine: %,d of %,d test guests on KVM run after %.1f s, %.0f a second.", running, vms, seconds, running / seconds);
+            long running = deployed.path("vms")
+                    .valueStream()
+                    .filter(vm -> vm.path("state").asText().equals("running"))
+                    .count();
+            return String.format(
+                    Locale.ROOT,
+                    "One deploy through three voters on this machine: %,d of %,d test guests on KVM run after %.1f s, %.0f a second.",
+                    running,
+                    vms,
+                    seconds,
+                    running / seconds);
         }
     }
 }

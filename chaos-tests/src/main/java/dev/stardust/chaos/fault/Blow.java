@@ -1,14 +1,15 @@
 package dev.stardust.chaos.fault;
 
-import java.util.stream.Collectors;
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.net.Network;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.ProcessTable;
 import java.io.IOException;
 import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.ProcessTable;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import dev.stardust.ops.demo.LocalCluster.Member;
+
 /** What is done to a host in a network namespace of its own. */
 enum Blow {
     CUT_OFF,
@@ -48,17 +49,21 @@ enum Blow {
     }
 
     private static List<ProcessTable.Found> all(Member host) {
-        return Stream.concat(LocalCluster.nodeProcesses(host).stream(), LocalCluster.workerProcesses(host).stream()).toList();
+        return Stream.concat(LocalCluster.nodeProcesses(host).stream(), LocalCluster.workerProcesses(host).stream())
+                .toList();
     }
 
     private static void signal(String name, List<ProcessTable.Found> processes) {
-        processes.forEach(process -> External.run(TIMEOUT_S, List.of("kill", "-" + name, Long.toString(process.pid()))));
+        processes.forEach(
+                process -> External.run(TIMEOUT_S, List.of("kill", "-" + name, Long.toString(process.pid()))));
     }
 
     private static void block(Network.Namespace place, List<String> hooks) {
         String rules = hooks.stream()
-                .map(hook -> "; add chain inet chaos " + hook + " { type filter hook " + hook + " priority 0; policy drop; }")
-                .collect(Collectors.joining("", "add table inet chaos; delete table inet chaos; add table inet chaos", ""));
+                .map(hook -> "; add chain inet chaos " + hook + " { type filter hook " + hook
+                        + " priority 0; policy drop; }")
+                .collect(Collectors.joining(
+                        "", "add table inet chaos; delete table inet chaos; add table inet chaos", ""));
         External.run(TIMEOUT_S, place.wrap(List.of("nft", rules)));
     }
 }

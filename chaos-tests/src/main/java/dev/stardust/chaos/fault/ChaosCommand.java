@@ -1,37 +1,41 @@
 package dev.stardust.chaos.fault;
 
-import dev.stardust.ops.cli.ApiClient;
-import java.util.ArrayList;
-import java.util.concurrent.Callable;
-import java.util.Collections;
-import picocli.CommandLine.Command;
-import dev.stardust.cluster.protocol.Daemons;
-import java.nio.file.Files;
-import java.util.HashMap;
-import java.io.IOException;
-import java.util.stream.IntStream;
-import dev.stardust.ops.cli.Jobs;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Locale;
-import dev.stardust.chaos.report.MachineDescription;
-import java.util.Map;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.net.Network;
-import picocli.CommandLine.Option;
-import java.util.Optional;
-import java.nio.file.Path;
-import java.util.Random;
+import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import java.util.concurrent.ScheduledExecutorService;
-import dev.stardust.chaos.Teardown;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.chaos.ToolException;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
 /** {@code stardust chaos}. */
-@Command(name = "chaos", mixinStandardHelpOptions = true,
-        description = "Cuts off, kills and freezes five nodes in network namespaces, one a round. No VM may run twice, and each must run again. Needs root.")
+@Command(
+        name = "chaos",
+        mixinStandardHelpOptions = true,
+        description =
+                "Cuts off, kills and freezes five nodes in network namespaces, one a round. No VM may run twice, and each must run again. Needs root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int HOSTS = 5;
     private static final int PORT_BASE = 7700;
@@ -53,7 +57,9 @@ public final class ChaosCommand implements Callable<Integer> {
         if (rounds < 1) {
             throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
         }
-        Report report = new Report("chaos", "Chaos", "./stardust chaos --rounds " + rounds + " --seed " + seed, System.out).add(MachineDescription.text());
+        Report report = new Report(
+                        "chaos", "Chaos", "./stardust chaos --rounds " + rounds + " --seed " + seed, System.out)
+                .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-chaos-");
             System.out.println("the nodes' logs are in " + folder + " until all has gone well");
@@ -80,7 +86,8 @@ public final class ChaosCommand implements Callable<Integer> {
 
     private static List<String> deploy(LocalCluster nodes) {
         ApiClient api = nodes.client(nodes.members().get(0));
-        String file = "{name: chaos, vms: [{name: vm, count: " + HOSTS + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
+        String file = "{name: chaos, vms: [{name: vm, count: " + HOSTS
+                + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
         Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
         return IntStream.rangeClosed(1, HOSTS).mapToObj(n -> "vm-" + n).toList();
     }
@@ -93,19 +100,36 @@ public final class ChaosCommand implements Callable<Integer> {
             settle();
             for (int round = 0; round < rounds; round++) {
                 Blow blow = blows.get(round % blows.size());
-                Member host = pulse.since(vms.get(random.nextInt(vms.size())), System.nanoTime() - TimeUnit.MINUTES.toNanos(1)).orElseThrow();
-                String role = nodes.client(host).get("/cluster").path("leader").asText().equals(host.name()) ? ", the leader" : "";
+                Member host = pulse.since(
+                                vms.get(random.nextInt(vms.size())), System.nanoTime() - TimeUnit.MINUTES.toNanos(1))
+                        .orElseThrow();
+                String role = nodes.client(host)
+                                .get("/cluster")
+                                .path("leader")
+                                .asText()
+                                .equals(host.name())
+                        ? ", the leader"
+                        : "";
                 long beganNs = System.nanoTime();
-                List<String> its = vms.stream().filter(vm -> pulse.since(vm, beganNs - TimeUnit.MINUTES.toNanos(1)).equals(Optional.of(host))).toList();
+                List<String> its = vms.stream()
+                        .filter(vm -> pulse.since(vm, beganNs - TimeUnit.MINUTES.toNanos(1))
+                                .equals(Optional.of(host)))
+                        .toList();
                 System.out.println("round " + (round + 1) + ": " + host.name() + role + " " + blow);
                 boolean moved = strike(blow, host, its);
-                String took = moved ? String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9) : "they stayed";
+                String took =
+                        moved ? String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9) : "they stayed";
                 blow.heal(nodes, host, places.get(host));
                 settle();
                 if (!moved && blow != Blow.FLAPPING) {
-                    throw new ToolException(ToolException.INTERNAL, its + " did not run elsewhere within " + LONGEST_S + " s");
+                    throw new ToolException(
+                            ToolException.INTERNAL, its + " did not run elsewhere within " + LONGEST_S + " s");
                 }
-                table.row(blow.name().toLowerCase(Locale.ROOT).replace('_', ' '), host.name() + role, Integer.toString(its.size()), took);
+                table.row(
+                        blow.name().toLowerCase(Locale.ROOT).replace('_', ' '),
+                        host.name() + role,
+                        Integer.toString(its.size()),
+                        took);
             }
             return table;
         }
@@ -116,7 +140,9 @@ public final class ChaosCommand implements Callable<Integer> {
                 blow.strike(host, places.get(host), second);
                 for (long ms = 0; ms < 1_000; ms += LOOK_MS) {
                     Thread.sleep(LOOK_MS);
-                    if (its.stream().allMatch(vm -> pulse.since(vm, beganNs).filter(there -> !there.equals(host)).isPresent())) {
+                    if (its.stream().allMatch(vm -> pulse.since(vm, beganNs)
+                            .filter(there -> !there.equals(host))
+                            .isPresent())) {
                         return true;
                     }
                 }
@@ -133,8 +159,13 @@ public final class ChaosCommand implements Callable<Integer> {
                         JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
                         return told.path("state").asText().equals("running")
                                 && told.path("death").asText().startsWith("another host")
-                                && pulse.since(vm, sinceNs).map(Member::name).equals(Optional.of(told.path("host").asText()))
-                                && nodes.members().stream().filter(host -> Files.exists(host.vmFolder(vm))).count() == 1;
+                                && pulse.since(vm, sinceNs)
+                                        .map(Member::name)
+                                        .equals(Optional.of(told.path("host").asText()))
+                                && nodes.members().stream()
+                                                .filter(host -> Files.exists(host.vmFolder(vm)))
+                                                .count()
+                                        == 1;
                     });
                 }
             }

@@ -1,15 +1,16 @@
 package dev.stardust.chaos.fault;
 
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.nio.file.Path;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.TreeSet;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import java.util.concurrent.TimeUnit;
+
 /** Watches on which hosts the guests of VMs beat, by their serial logs alone. */
 final class Pulse {
     /** Heartbeats are far closer: a guest that beats here, there and here again within so long runs twice. */

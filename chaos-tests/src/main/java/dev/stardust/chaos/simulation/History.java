@@ -1,21 +1,22 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.ArrayList;
-import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.WireVersion;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.VmSpec;
-import dev.stardust.cluster.protocol.WireVersion;
+import java.util.ArrayList;
+import java.util.List;
+
 /**
  * One cluster under faults, which its seed repeats.
  *
@@ -55,18 +56,36 @@ public record History(long seed, long steps, int failovers, String breach) {
             SimulatedHost host = new SimulatedHost(world, "host-" + n);
             world.hosts.add(host);
             host.heal();
-            ops.add(Kind.HOSTS.put(host.id, new HostEntry(host.id, HostAddress.ofPortBase("127.0.0.1", 7700), HOST_MIB, 1, null, false, WireVersion.CURRENT, true, HostEntry.LEVEL)));
+            ops.add(Kind.HOSTS.put(
+                    host.id,
+                    new HostEntry(
+                            host.id,
+                            HostAddress.ofPortBase("127.0.0.1", 7700),
+                            HOST_MIB,
+                            1,
+                            null,
+                            false,
+                            WireVersion.CURRENT,
+                            true,
+                            HostEntry.LEVEL)));
         }
-        List<VmSpec> vms = DeploymentSpec.parse("simulated.yaml", """
+        List<VmSpec> vms = DeploymentSpec.parse(
+                        "simulated.yaml",
+                        """
                 name: simulated
                 vms:
                   - {name: apart, count: 2, memory: 200MiB, restart: always, placement: {apart: true}}
                   - {name: any, count: %d, memory: 200MiB, restart: always}
-                """.formatted(VMS - 2)).vms();
+                """
+                                .formatted(VMS - 2))
+                .vms();
         for (int i = 0; i < vms.size(); i++) {
             VmSpec vm = vms.get(i);
             Placement place = new Placement(world.hosts.get(i % world.hosts.size()).id, 1);
-            ops.add(Kind.VMS.put(vm.name(), VmEntry.of(vm, ResolvedSpec.of(vm, Picture.EMPTY, (manifest, bytes) -> manifest), "simulated", "")));
+            ops.add(Kind.VMS.put(
+                    vm.name(),
+                    VmEntry.of(
+                            vm, ResolvedSpec.of(vm, Picture.EMPTY, (manifest, bytes) -> manifest), "simulated", "")));
             ops.add(Kind.PLACEMENTS.put(vm.name(), place));
             ops.add(Kind.GUARDS.put(vm.name(), new GuardEntry(place, true)));
         }
@@ -81,10 +100,11 @@ public record History(long seed, long steps, int failovers, String breach) {
             case 2 -> host.freeze();
             case 3 -> host.killNode();
             case 4 -> host.losePower();
-            default -> world.hosts.stream().filter(any -> world.random.nextBoolean()).forEach(struck -> {
-                struck.losePower();
-                world.after(lastsNs, struck::heal);
-            });
+            default ->
+                world.hosts.stream().filter(any -> world.random.nextBoolean()).forEach(struck -> {
+                    struck.losePower();
+                    world.after(lastsNs, struck::heal);
+                });
         }
         world.after(lastsNs, host::heal);
     }

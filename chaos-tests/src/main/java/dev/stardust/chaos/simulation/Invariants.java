@@ -1,14 +1,15 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.HashMap;
-import java.util.HashSet;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.catalog.Kind;
-import java.util.Map;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReplicaEntry;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+
 /** What must hold whatever happens. Each fails with {@link Breach}. */
 final class Invariants {
     /** One does not hold. */
@@ -50,17 +51,24 @@ final class Invariants {
     void afterChange(Picture before, Picture now) {
         now.all(Kind.REPLICAS).forEach((vm, copy) -> {
             if (!copy.equals(before.all(Kind.REPLICAS).get(vm))) {
-                require(part(copy, 1) == now.placed(vm).epoch(), () -> "the volume of " + vm + " took a write of an earlier epoch");
+                require(
+                        part(copy, 1) == now.placed(vm).epoch(),
+                        () -> "the volume of " + vm + " took a write of an earlier epoch");
             }
         });
         if (!before.placements().equals(now.placements())) {
             before.placements().forEach((vm, was) -> {
-                require(was.equals(now.placed(vm)) || was.epoch() < now.placed(vm).epoch(), () -> vm + " moved without a higher epoch");
+                require(
+                        was.equals(now.placed(vm))
+                                || was.epoch() < now.placed(vm).epoch(),
+                        () -> vm + " moved without a higher epoch");
                 failovers += was.equals(now.placed(vm)) ? 0 : 1;
             });
             for (HostView host : HostView.of(now)) {
                 require(host.freeMib() >= 0, () -> host.name() + " is overbooked");
-                require(host.groups().values().stream().allMatch(members -> members == 1), () -> host.name() + " has VMs that are to be apart");
+                require(
+                        host.groups().values().stream().allMatch(members -> members == 1),
+                        () -> host.name() + " has VMs that are to be apart");
             }
         }
     }
@@ -76,19 +84,27 @@ final class Invariants {
     /** How far a VM that starts has counted, by the copy of its volume. */
     long recovered(String vm, Picture picture) {
         ReplicaEntry copy = picture.all(Kind.REPLICAS).get(vm);
-        require(copy == null || world.hosts.stream().anyMatch(host -> host.has(copy.base())), () -> "no disk has what " + vm + " had flushed");
+        require(
+                copy == null || world.hosts.stream().anyMatch(host -> host.has(copy.base())),
+                () -> "no disk has what " + vm + " had flushed");
         long count = copy == null ? 0 : part(copy, 2);
         ReplicaEntry latest = world.picture().all(Kind.REPLICAS).get(vm);
-        require((latest == null ? 0 : part(latest, 2)) >= acknowledged.getOrDefault(vm, 0L), () -> vm + " has lost a write that it was acknowledged");
+        require(
+                (latest == null ? 0 : part(latest, 2)) >= acknowledged.getOrDefault(vm, 0L),
+                () -> vm + " has lost a write that it was acknowledged");
         return Math.max(count, latest == null ? 0 : part(latest, 2));
     }
 
     /** Of a cluster that has been well for a while. */
     void atRest() {
         Picture picture = world.picture();
-        picture.placements().forEach((vm, place) -> require(
-                world.hosts.stream().anyMatch(host -> host.id.equals(place.host()) && host.runsGuests() && host.guests.containsKey(vm)),
-                () -> vm + " does not run where it is placed, though all is well"));
+        picture.placements()
+                .forEach((vm, place) -> require(
+                        world.hosts.stream()
+                                .anyMatch(host -> host.id.equals(place.host())
+                                        && host.runsGuests()
+                                        && host.guests.containsKey(vm)),
+                        () -> vm + " does not run where it is placed, though all is well"));
         require(picture.all(Kind.LEFT_BEHIND).isEmpty(), () -> "hosts still have what is another's");
     }
 }

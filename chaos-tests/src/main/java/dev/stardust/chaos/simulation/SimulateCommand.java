@@ -1,17 +1,22 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
+import dev.stardust.chaos.ToolException;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.LongStream;
-import picocli.CommandLine.Option;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import dev.stardust.chaos.ToolException;
+import java.util.stream.LongStream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
 /** {@code stardust simulate}. */
-@Command(name = "simulate", mixinStandardHelpOptions = true, description = "Runs leases, fences, failovers and copies of volumes under seeded faults; then finds planted bugs.")
+@Command(
+        name = "simulate",
+        mixinStandardHelpOptions = true,
+        description =
+                "Runs leases, fences, failovers and copies of volumes under seeded faults; then finds planted bugs.")
 public final class SimulateCommand implements Callable<Integer> {
     @Option(names = "--seeds", paramLabel = "N", description = "so many histories (default 1000)")
     private int seeds = 1_000;
@@ -21,7 +26,10 @@ public final class SimulateCommand implements Callable<Integer> {
 
     /** The first history of the first thousand in which that bug shows. */
     public static Optional<History> finds(Bug bug) {
-        return LongStream.rangeClosed(1, 1_000).mapToObj(seed -> History.of(seed, bug)).filter(history -> !history.breach().isEmpty()).findFirst();
+        return LongStream.rangeClosed(1, 1_000)
+                .mapToObj(seed -> History.of(seed, bug))
+                .filter(history -> !history.breach().isEmpty())
+                .findFirst();
     }
 
     @Override
@@ -30,17 +38,28 @@ public final class SimulateCommand implements Callable<Integer> {
             throw new ToolException(ToolException.USAGE, "--seeds must be at least 1, not " + seeds);
         }
         long beganNs = System.nanoTime();
-        List<History> all = LongStream.range(first, first + seeds).parallel().mapToObj(seed -> History.of(seed, Bug.NONE)).toList();
-        List<History> broken = all.stream().filter(history -> !history.breach().isEmpty()).toList();
+        List<History> all = LongStream.range(first, first + seeds)
+                .parallel()
+                .mapToObj(seed -> History.of(seed, Bug.NONE))
+                .toList();
+        List<History> broken =
+                all.stream().filter(history -> !history.breach().isEmpty()).toList();
         broken.forEach(history -> System.out.println("seed " + history.seed() + ": " + history.breach()));
-        System.out.printf(Locale.ROOT, "%,d histories, %,d steps, %,d failovers in %d s: %d broke an invariant%n",
-                seeds, all.stream().mapToLong(History::steps).sum(), all.stream().mapToLong(History::failovers).sum(),
-                TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs), broken.size());
+        System.out.printf(
+                Locale.ROOT,
+                "%,d histories, %,d steps, %,d failovers in %d s: %d broke an invariant%n",
+                seeds,
+                all.stream().mapToLong(History::steps).sum(),
+                all.stream().mapToLong(History::failovers).sum(),
+                TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs),
+                broken.size());
         boolean found = true;
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<History> shown = finds(bug);
             found &= shown.isPresent();
-            System.out.println("planted " + bug + ": " + shown.map(history -> "seed " + history.seed() + ", " + history.breach()).orElse("NOT FOUND"));
+            System.out.println("planted " + bug + ": "
+                    + shown.map(history -> "seed " + history.seed() + ", " + history.breach())
+                            .orElse("NOT FOUND"));
         }
         return broken.isEmpty() && found ? 0 : ToolException.INTERNAL;
     }

@@ -1,34 +1,35 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.ArrayList;
 import dev.stardust.cluster.registry.Change;
-import java.util.function.Consumer;
-import dev.stardust.hypervisor.libc.DeadManTimer;
-import dev.stardust.scheduler.placement.FailoverPlan;
-import dev.stardust.scheduler.placement.FenceCore;
-import dev.stardust.scheduler.placement.GuardPlan;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.time.Instant;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.registry.LeaseExpirerCore;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.LeaseKeeperCore;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.cluster.registry.Op;
-import java.util.OptionalLong;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
 import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.ReplicaEntry;
-import java.util.Set;
-import java.util.stream.Stream;
-import java.util.TreeMap;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.hypervisor.libc.DeadManTimer;
+import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.placement.FenceCore;
+import dev.stardust.scheduler.placement.GuardPlan;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
-import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
 /** A host: the product's state machines of leases, fences, guards and failovers, in shells that do what the node's do. */
 final class SimulatedHost {
     private static final long TICK_NS = 400 * World.MS;
@@ -195,13 +196,19 @@ final class SimulatedHost {
     private void enter() {
         String boot = world.id();
         String name = LeaseKeeper.leaseOf(id);
-        List<Op> ops = List.of(Kind.FENCED.put(id, false), new Op.LeaseRenew(name, Member.LEASE_TTL_MS), new Op.Put(LeaseKeeper.aliveKey(id), boot, name));
+        List<Op> ops = List.of(
+                Kind.FENCED.put(id, false),
+                new Op.LeaseRenew(name, Member.LEASE_TTL_MS),
+                new Op.Put(LeaseKeeper.aliveKey(id), boot, name));
         if (begins("enter")) {
             world.send(this, new Change<>(List.of(world.picture().unchanged(Kind.FENCED, id)), ops, null), applied -> {
                 waits.remove("enter");
                 if (applied && lease == null) {
                     lease = new LeaseKeeperCore(name, LeaseKeeper.aliveKey(id), boot, Member.LEASE_TTL_MS, world::id);
-                    expirer = new LeaseExpirerCore(world.bug == Bug.EARLY_START ? -Member.LEASE_TTL_MS / 2 : Member.LEASE_MARGIN_MS, 2_000, world::id);
+                    expirer = new LeaseExpirerCore(
+                            world.bug == Bug.EARLY_START ? -Member.LEASE_TTL_MS / 2 : Member.LEASE_MARGIN_MS,
+                            2_000,
+                            world::id);
                     fence = new FenceCore();
                     leased = false;
                     seen = world.now();
@@ -214,7 +221,8 @@ final class SimulatedHost {
     private void keep(List<LeaseKeeperCore.Effect> effects) {
         for (LeaseKeeperCore.Effect effect : effects) {
             if (effect instanceof LeaseKeeperCore.Effect.Send send) {
-                world.ask(this, () -> world.apply(send.txn()), applied -> keep(lease.answered(send.attempt(), applied)));
+                world.ask(
+                        this, () -> world.apply(send.txn()), applied -> keep(lease.answered(send.attempt(), applied)));
             } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
                 leased = true;
                 fence.confirmed(confirmed.untilNs());
@@ -236,31 +244,43 @@ final class SimulatedHost {
             Change<?> change = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), term.getAsLong());
             // One at a time, as the scheduler's queue has it: each sees the room that the last one took.
             if (!change.then().isEmpty() && begins("failover")) {
-                world.ask(this, world::picture, now -> world.send(this, FailoverPlan.change(now, FailoverPlan.of(now, Instant.EPOCH), term.orElse(0)), applied -> waits.remove("failover")));
+                world.ask(
+                        this,
+                        world::picture,
+                        now -> world.send(
+                                this,
+                                FailoverPlan.change(now, FailoverPlan.of(now, Instant.EPOCH), term.orElse(0)),
+                                applied -> waits.remove("failover")));
             }
         }
     }
 
     private void arm() {
         if (leased && !picture.find(Kind.FENCED, id).orElse(false) && begins("fence")) {
-            fence.next(true, clockNs()).ifPresentOrElse(on -> {
-                setTimer();
-                world.send(this, FenceCore.change(picture, id, on), applied -> {
-                    waits.remove("fence");
-                    if (applied) {
-                        fence.written(on);
-                    }
-                });
-            }, () -> waits.remove("fence"));
+            fence.next(true, clockNs())
+                    .ifPresentOrElse(
+                            on -> {
+                                setTimer();
+                                world.send(this, FenceCore.change(picture, id, on), applied -> {
+                                    waits.remove("fence");
+                                    if (applied) {
+                                        fence.written(on);
+                                    }
+                                });
+                            },
+                            () -> waits.remove("fence"));
         }
     }
 
     private void guard() {
-        GuardPlan.due(picture, id, records.keySet()).forEach(vm -> records.put(vm, picture.placed(vm).epoch()));
+        GuardPlan.due(picture, id, records.keySet())
+                .forEach(vm -> records.put(vm, picture.placed(vm).epoch()));
         Map<String, VmView> views = new TreeMap<>();
-        records.forEach((vm, epoch) -> views.put(vm, guests.containsKey(vm)
-                ? new VmView(vm, VmState.RUNNING.label(), "", epoch, 0, "w-f-0", 0, "", null, null, true, 0)
-                : new VmView(vm, VmState.FAILED.label(), "", epoch, 0, "", 0, "", null, null, true, 0)));
+        records.forEach((vm, epoch) -> views.put(
+                vm,
+                guests.containsKey(vm)
+                        ? new VmView(vm, VmState.RUNNING.label(), "", epoch, 0, "w-f-0", 0, "", null, null, true, 0)
+                        : new VmView(vm, VmState.FAILED.label(), "", epoch, 0, "", 0, "", null, null, true, 0)));
         Change<Void> guards = GuardPlan.guards(picture, id, views);
         if (!guards.then().isEmpty()) {
             world.send(this, guards, applied -> {});
@@ -274,7 +294,13 @@ final class SimulatedHost {
         }
         picture.all(Kind.LEFT_BEHIND).keySet().stream()
                 .filter(key -> key.startsWith(id + "/") && !records.containsKey(key.substring(id.length() + 1)))
-                .forEach(key -> world.send(this, new Change<>(List.of(picture.unchanged(Kind.LEFT_BEHIND, key)), List.of(Kind.LEFT_BEHIND.delete(key)), null), applied -> {}));
+                .forEach(key -> world.send(
+                        this,
+                        new Change<>(
+                                List.of(picture.unchanged(Kind.LEFT_BEHIND, key)),
+                                List.of(Kind.LEFT_BEHIND.delete(key)),
+                                null),
+                        applied -> {}));
     }
 
     private void evict(VmView view) {
@@ -310,19 +336,27 @@ final class SimulatedHost {
     private void write(String vm) {
         Guest guest = guests.get(vm);
         SimulatedHost other = world.hosts.get(world.random.nextInt(world.hosts.size()));
-        if (other == this || !other.isHeard() || !isHeard() || !picture.isAt(vm, id, guest.epoch) || !begins("write " + vm)) {
+        if (other == this
+                || !other.isHeard()
+                || !isHeard()
+                || !picture.isAt(vm, id, guest.epoch)
+                || !begins("write " + vm)) {
             return;
         }
         long count = ++guest.count;
         String batch = vm + "/" + guest.epoch + "/" + count;
         Stream.of(this, other).forEach(host -> (world.bug == Bug.LOST_FSYNC ? host.unsynced : host.synced).add(batch));
-        Change<ReplicaEntry> change = ReplicaEntry.change(picture, vm, vm, new Placement(id, guest.epoch), before -> ReplicaEntry.of(id, batch));
-        world.send(this, world.bug == Bug.NO_EPOCH_CHECK ? new Change<>(List.of(), change.then(), null) : change, applied -> {
-            waits.remove("write " + vm);
-            if (applied) {
-                world.invariants.acknowledged(vm, count);
-            }
-        });
+        Change<ReplicaEntry> change = ReplicaEntry.change(
+                picture, vm, vm, new Placement(id, guest.epoch), before -> ReplicaEntry.of(id, batch));
+        world.send(
+                this,
+                world.bug == Bug.NO_EPOCH_CHECK ? new Change<>(List.of(), change.then(), null) : change,
+                applied -> {
+                    waits.remove("write " + vm);
+                    if (applied) {
+                        world.invariants.acknowledged(vm, count);
+                    }
+                });
     }
 
     /** Whether that batch can be read from it, now or when it is back. */

@@ -1,25 +1,26 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.cluster.registry.Change;
-import java.util.Comparator;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
-import dev.stardust.scheduler.host.Fence;
-import java.util.List;
-import java.util.Optional;
-import java.util.OptionalLong;
-import dev.stardust.vm.catalog.Picture;
-import java.util.PriorityQueue;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
-import java.util.SplittableRandom;
-import java.util.function.Supplier;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.registry.TxnResult;
 import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.PriorityQueue;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
 /** Time, the network and a registry whose log is one: Raft itself is tested apart. Times are nanoseconds. */
 final class World implements Registry {
     static final long MS = 1_000_000;
@@ -31,7 +32,8 @@ final class World implements Registry {
 
     private record Due(long atNs, long number, Runnable task) {}
 
-    private final PriorityQueue<Due> due = new PriorityQueue<>(Comparator.comparingLong(Due::atNs).thenComparingLong(Due::number));
+    private final PriorityQueue<Due> due =
+            new PriorityQueue<>(Comparator.comparingLong(Due::atNs).thenComparingLong(Due::number));
     private final Catalog catalog;
     private Consumer<List<WatchEvent>> watcher;
     private RegistryState state = RegistryState.EMPTY;
@@ -90,13 +92,20 @@ final class World implements Registry {
     }
 
     private boolean hasMajority() {
-        return hosts.stream().limit(Fence.LEAST_VOTERS).filter(SimulatedHost::isHeard).count() > Fence.LEAST_VOTERS / 2;
+        return hosts.stream()
+                        .limit(Fence.LEAST_VOTERS)
+                        .filter(SimulatedHost::isHeard)
+                        .count()
+                > Fence.LEAST_VOTERS / 2;
     }
 
     /** A leader that is not heard goes on to think that it is one, in its old term. */
     void elect() {
         if ((leader == null || !leader.isHeard()) && hasMajority()) {
-            List<SimulatedHost> voters = hosts.stream().limit(Fence.LEAST_VOTERS).filter(SimulatedHost::isHeard).toList();
+            List<SimulatedHost> voters = hosts.stream()
+                    .limit(Fence.LEAST_VOTERS)
+                    .filter(SimulatedHost::isHeard)
+                    .toList();
             leader = voters.get(random.nextInt(voters.size()));
             leader.leads(++term);
         }

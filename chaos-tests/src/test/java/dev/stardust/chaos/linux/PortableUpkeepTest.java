@@ -1,33 +1,37 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import dev.stardust.chaos.Cli;
-import dev.stardust.ops.member.FileWork;
-import java.nio.file.Files;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.nio.charset.StandardCharsets;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.member.FileWork;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Linux VMs on three hosts that reboot, fall ill, and outlive their host. */
 @Tag("linux-portable")
 @Timeout(480)
 class PortableUpkeepTest {
-    private static final String VM = "image: busybox, memory: 96MiB, hypervisor: qemu, networks: [], placement: {prefer: {doomed: 'yes'}}, ";
+    private static final String VM =
+            "image: busybox, memory: 96MiB, hypervisor: qemu, networks: [], placement: {prefer: {doomed: 'yes'}}, ";
 
     /** Appends numbers, and tells each once it is flushed. */
-    private static final String COUNTS = "n=$(tail -1 /data/n); while :; do n=$((n+1)); echo $n >>/data/n; sync; echo flushed $n; sleep 0.05; done";
+    private static final String COUNTS =
+            "n=$(tail -1 /data/n); while :; do n=$((n+1)); echo $n >>/data/n; sync; echo flushed $n; sleep 0.05; done";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     static Path folder;
@@ -57,36 +61,48 @@ class PortableUpkeepTest {
 
     @Test
     void aGuestRebootsAndOneWhosePortIsClosedIsRestarted() throws Exception {
-        operator.with("deploy", "name: ill\nvms:\n- {" + VM + "name: web, restart: on-failure, health: {port: 80, intervalS: 1, timeoutS: 20, retries: 3},"
-                        + " command: [sh, -c, 'echo x >>/lives; sync; httpd -h /; exec sleep 1000']}").ok();
+        operator.with(
+                        "deploy",
+                        "name: ill\nvms:\n- {" + VM
+                                + "name: web, restart: on-failure, health: {port: 80, intervalS: 1, timeoutS: 20, retries: 3},"
+                                + " command: [sh, -c, 'echo x >>/lives; sync; httpd -h /; exec sleep 1000']}")
+                .ok();
         awaitHealthy();
         operator.shell("web", "killall httpd");
         operator.await("/vms/web", "restarts", "1");
         awaitHealthy();
         assertTrue(operator.out("events web").contains("its health check failed"));
         operator.type("exec web reboot");
-        LocalCluster.await("it has booted again", Operator.LIMIT_MS, () -> operator.get("/events?name=web").toString().contains("asked for a reset"));
+        LocalCluster.await("it has booted again", Operator.LIMIT_MS, () -> operator.get("/events?name=web")
+                .toString()
+                .contains("asked for a reset"));
         awaitHealthy();
         assertEquals("x\nx\nx\n 1", operator.shell("web", "cat /lives") + " " + operator.of("web", "restarts"));
         operator.out("rm --force web");
     }
 
     private static void awaitHealthy() {
-        LocalCluster.await("it is healthy", Operator.LIMIT_MS, () -> operator.of("web", "health").equals("healthy"));
+        LocalCluster.await("it is healthy", Operator.LIMIT_MS, () -> operator.of("web", "health")
+                .equals("healthy"));
     }
 
     @Test
     void whatWasFlushedToAReplicatedVolumeAndWhatASnapshotHasOutliveTheHost() throws Exception {
-        operator.with("deploy", "name: data\nvms:\n- {" + VM + "name: db, restart: always, command: [sh, -c, '" + COUNTS + "'],"
-                        + " volumes: [{name: rows, path: /data, size: 64MiB, durability: replicated}]}\n"
-                        + "- {" + VM + "name: pet, restart: always, restartFrom: snapshot, snapshots: {every: 1h},"
-                        + " command: [sh, -c, 'echo born >>/data/lives; sync; exec sleep 1000'], volumes: [{name: own, path: /data, size: 64MiB}]}").ok();
+        operator.with(
+                        "deploy",
+                        "name: data\nvms:\n- {" + VM + "name: db, restart: always, command: [sh, -c, '" + COUNTS + "'],"
+                                + " volumes: [{name: rows, path: /data, size: 64MiB, durability: replicated}]}\n"
+                                + "- {" + VM
+                                + "name: pet, restart: always, restartFrom: snapshot, snapshots: {every: 1h},"
+                                + " command: [sh, -c, 'echo born >>/data/lives; sync; exec sleep 1000'], volumes: [{name: own, path: /data, size: 64MiB}]}")
+                .ok();
         Member doomed = nodes.member("node-3");
         operator.awaitGuarded("db");
         operator.awaitGuarded("pet");
-        LocalCluster.await("it is born", Operator.LIMIT_MS, () -> operator.of("pet", "ready").equals("true"));
- operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
- operator.out("snapshot create pet");
+        LocalCluster.await("it is born", Operator.LIMIT_MS, () -> operator.of("pet", "ready")
+                .equals("true"));
+        operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
+        operator.out("snapshot create pet");
         LocalCluster.await("it has counted", Operator.LIMIT_MS, () -> flushed(doomed) >= 30);
 
         LocalCluster.killHost(doomed);
@@ -104,16 +120,23 @@ class PortableUpkeepTest {
         assertTrue(operator.out("explain pet").contains("from snapshot pet-1, which loses up to"));
 
         nodes.start(doomed);
-        LocalCluster.await("what it had is kept and gone", Operator.LIMIT_MS,
-                () -> Stream.of("rows", "own").noneMatch(volume -> Files.exists(doomed.data().resolve("volumes").resolve(volume))));
+        LocalCluster.await("what it had is kept and gone", Operator.LIMIT_MS, () -> Stream.of("rows", "own")
+                .noneMatch(
+                        volume -> Files.exists(doomed.data().resolve("volumes").resolve(volume))));
         assertTrue(operator.out("snapshot ls db").contains("left behind on node-3"));
         operator.out("prune");
         operator.out("deployment rm --force data");
     }
 
     private static List<String> numbers(Member host) {
-        String log = FileWork.done(() -> Files.exists(host.serialLog("db")) ? Files.readString(host.serialLog("db"), StandardCharsets.ISO_8859_1) : "");
-        return Pattern.compile("flushed ([0-9]+)\\s").matcher(log).results().map(found -> found.group(1)).toList();
+        String log = FileWork.done(() -> Files.exists(host.serialLog("db"))
+                ? Files.readString(host.serialLog("db"), StandardCharsets.ISO_8859_1)
+                : "");
+        return Pattern.compile("flushed ([0-9]+)\\s")
+                .matcher(log)
+                .results()
+                .map(found -> found.group(1))
+                .toList();
     }
 
     private static long flushed(Member host) {

@@ -1,16 +1,22 @@
 package dev.stardust.chaos.simulation;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.util.EnumSet;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+
 class SimulationTest {
     @Test
     void noHistoryBreaksAnInvariantAndHostsDoDieInThem() {
-        List<History> all = LongStream.rangeClosed(1, 40).mapToObj(seed -> History.of(seed, Bug.NONE)).toList();
-        assertEquals(List.of(), all.stream().filter(history -> !history.breach().isEmpty()).toList());
+        List<History> all = LongStream.rangeClosed(1, 40)
+                .mapToObj(seed -> History.of(seed, Bug.NONE))
+                .toList();
+        assertEquals(
+                List.of(),
+                all.stream().filter(history -> !history.breach().isEmpty()).toList());
         assertTrue(all.stream().mapToInt(History::failovers).sum() > all.size());
     }
 

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.store;
 
-import java.util.Set;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -14,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -377,11 +377,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /** Is another once a collection has begun. */
- public long epoch() {
- return writers.epoch();
- }
+    public long epoch() {
+        return writers.epoch();
+    }
 
-/** Begins a collection in steps; fails while one frees space. */
+    /** Begins a collection in steps; fails while one frees space. */
     public Marking mark() throws IOException {
         return alone(() -> new Marking(this, index, ledger, writers));
     }

@@ -2,6 +2,7 @@ package dev.stardust.chunk.store;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
+
 /**
  * A collection in steps, for a store whose chunks other hosts name too. What is put or asked for from its beginning on stays. A later one
  * takes its place.
@@ -51,9 +52,9 @@ public final class Marking {
     public SweepReport free() throws IOException {
         return store.alone(() -> {
             requireLatest();
- if (!isSettled()) {
- throw new IOException("writers of before it are still at work");
- }
+            if (!isSettled()) {
+                throw new IOException("writers of before it are still at work");
+            }
             store.pins().forEach(this::keep);
             return new Puncher(store, index, ledger).punch();
         });

@@ -1,10 +1,11 @@
 package dev.stardust.chunk.store;
 
-import java.util.BitSet;
 import java.io.IOException;
-import java.util.stream.IntStream;
 import java.io.InterruptedIOException;
+import java.util.BitSet;
 import java.util.List;
+import java.util.stream.IntStream;
+
 /**
  * Gives the space of untouched chunks back by holes in their segments. No chunk changes its place, so workers read on by their maps.
  * A crash at any point leaves dead chunks, and loses none.
@@ -39,7 +40,8 @@ final class Puncher {
     /** The segment that is written is ended if it has something dead; on a full disk its dead end is cut off. */
     private boolean closed(int number) throws IOException {
         SegmentIndex records = store.records(number);
-        if (IntStream.range(0, records.count()).allMatch(i -> index.isTouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i))))) {
+        if (IntStream.range(0, records.count())
+                .allMatch(i -> index.isTouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i))))) {
             liveBytes += records.storedBytes();
             return false;
         }

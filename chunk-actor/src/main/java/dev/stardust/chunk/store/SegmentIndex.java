@@ -1,12 +1,12 @@
 package dev.stardust.chunk.store;
 
-import java.util.BitSet;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.UUID;
 
 /**

@@ -145,7 +145,8 @@ final class SegmentLedger {
     }
 
     /** A full segment has only these records left. */
-    synchronized void thinned(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes) throws IOException {
+    synchronized void thinned(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes)
+            throws IOException {
         segments.file(number).writeIndex(rest);
         rawBytes -= goneRawBytes;
         storedBytes -= goneStoredBytes;

@@ -1,8 +1,8 @@
 package dev.stardust.chunk.store;
 
-import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

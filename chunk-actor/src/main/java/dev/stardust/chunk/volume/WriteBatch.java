@@ -1,23 +1,24 @@
 package dev.stardust.chunk.volume;
 
-import java.util.ArrayDeque;
-import java.util.ArrayList;
 import dev.stardust.chunk.chunk.Blake3;
-import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.FastCdc;
+import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkSource;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import java.util.Deque;
-import dev.stardust.chunk.chunk.FastCdc;
+import dev.stardust.chunk.store.UnsupportedVersionException;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.store.UnsupportedVersionException;
+
 /**
  * Writes to a disk, in their order: as a file that a worker makes, and as chunks. Little-endian.
  *
@@ -94,9 +95,12 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
     }
 
     /** The batches after {@code since} up to {@code head} by their ids, the oldest first. */
-    public static List<Map.Entry<ChunkId, WriteBatch>> chain(ChunkId since, ChunkId head, ChunkSource source) throws IOException {
+    public static List<Map.Entry<ChunkId, WriteBatch>> chain(ChunkId since, ChunkId head, ChunkSource source)
+            throws IOException {
         Deque<Map.Entry<ChunkId, WriteBatch>> all = new ArrayDeque<>();
-        for (ChunkId id = head; !id.equals(since); id = all.getFirst().getValue().previous()) {
+        for (ChunkId id = head;
+                !id.equals(since);
+                id = all.getFirst().getValue().previous()) {
             all.addFirst(Map.entry(id, read(id, source)));
         }
         return List.copyOf(all);
@@ -117,8 +121,12 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
             long offset = writes.getLong();
             long length = writes.getLong();
             int kind = writes.getInt();
-            if (offset < 0 || length < 0 || length > disk.sizeBytes() - offset || (kind != ZERO && (kind != DATA || length > writes.remaining()))) {
-                throw new CorruptChunkException("a batch has a write of " + length + " bytes at " + offset + " that cannot be");
+            if (offset < 0
+                    || length < 0
+                    || length > disk.sizeBytes() - offset
+                    || (kind != ZERO && (kind != DATA || length > writes.remaining()))) {
+                throw new CorruptChunkException(
+                        "a batch has a write of " + length + " bytes at " + offset + " that cannot be");
             }
             if (kind == ZERO) {
                 disk.zero(offset, length);

@@ -1,10 +1,11 @@
 package dev.stardust.cluster.event;
 
+import dev.stardust.cluster.protocol.ClusterMessage;
+import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import java.util.List;
+
 /** Tells other hosts of this one's events. Known as {@code /user/events}. */
 public final class EventDesk {
     /** The name under which a node spawns it. */
@@ -41,7 +42,8 @@ public final class EventDesk {
     static Page page(EventLog log, long after, String name) {
         long last = log.last();
         List<Happening> all = log.after(after).stream()
-                .filter(event -> event.number() <= last && (name.isEmpty() || event.name().equals(name)))
+                .filter(event -> event.number() <= last
+                        && (name.isEmpty() || event.name().equals(name)))
                 .toList();
         if (after < 0 || all.size() <= PAGE) {
             return new Page(List.copyOf(all.subList(Math.max(0, all.size() - PAGE), all.size())), last);

@@ -1,29 +1,31 @@
 package dev.stardust.cluster.event;
 
-import java.util.ArrayDeque;
-import dev.stardust.cluster.protocol.Daemons;
-import java.util.Deque;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.DurableFiles;
-import java.util.concurrent.ExecutorService;
-import java.nio.file.Files;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.function.LongSupplier;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.nio.file.Path;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.StandardOpenOption;
-import java.util.concurrent.TimeUnit;
+
 /** The latest events of a host, in memory and as lines of JSON in a file. Nobody waits for that file. For any thread. */
 public final class EventLog implements AutoCloseable {
     /** So many are kept. */
     public static final int KEPT = 5_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(EventLog.class);
-    private static final ObjectMapper JSON = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+    private static final ObjectMapper JSON =
+            new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final int LONGEST_TEXT = 400;
     private static final int LONGEST_NAME = 100;
     private static final long CLOSE_S = 2;
@@ -76,7 +78,13 @@ public final class EventLog implements AutoCloseable {
 
     /** Notes one. */
     public synchronized void add(String kind, String name, String text, String by) {
-        Happening event = new Happening(last() + 1, clockMs.getAsLong(), kind, cut(name, LONGEST_NAME), cut(text, LONGEST_TEXT), cut(by, LONGEST_NAME));
+        Happening event = new Happening(
+                last() + 1,
+                clockMs.getAsLong(),
+                kind,
+                cut(name, LONGEST_NAME),
+                cut(text, LONGEST_TEXT),
+                cut(by, LONGEST_NAME));
         keep(event);
         if (!writer.isShutdown()) {
             writer.execute(() -> write(event));
@@ -116,7 +124,11 @@ public final class EventLog implements AutoCloseable {
                 lines = all.size();
                 written = all.get(all.size() - 1).number();
             } else if (event.number() > written) {
-                Files.writeString(file, JSON.writeValueAsString(event) + "\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+                Files.writeString(
+                        file,
+                        JSON.writeValueAsString(event) + "\n",
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.APPEND);
                 lines++;
             }
         } catch (IOException e) {

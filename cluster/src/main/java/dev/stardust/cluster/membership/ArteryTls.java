@@ -3,14 +3,16 @@ package dev.stardust.cluster.membership;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import dev.stardust.cluster.security.Credentials;
-import org.apache.pekko.remote.artery.tcp.SSLEngineProvider;
-import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLSession;
+import org.apache.pekko.remote.artery.tcp.SSLEngineProvider;
 import scala.Option;
+
 /** TLS between actor systems. Whoever has a certificate of the cluster's authority is one of its nodes: names are not compared. */
 record ArteryTls(Credentials credentials) implements SSLEngineProvider {
     static Config over(Config plain) {
-        return ConfigFactory.parseString("pekko.remote.artery.transport = tls-tcp").withFallback(plain);
+        return ConfigFactory.parseString("pekko.remote.artery.transport = tls-tcp")
+                .withFallback(plain);
     }
 
     @Override

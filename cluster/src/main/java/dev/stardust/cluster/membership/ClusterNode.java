@@ -1,9 +1,8 @@
 package dev.stardust.cluster.membership;
 
 import com.typesafe.config.Config;
-import dev.stardust.cluster.security.Credentials;
-import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 import dev.stardust.cluster.protocol.WireTypes;
+import dev.stardust.cluster.security.Credentials;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -17,6 +16,7 @@ import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,7 +36,7 @@ public final class ClusterNode<T> implements AutoCloseable {
     private final WireTypes types;
     private final HostVerdicts verdicts;
     private final Supplier<Behavior<T>> guardian;
- private Credentials credentials;
+    private Credentials credentials;
     private ActorSystem<T> system;
     private int starts;
     private boolean closed;
@@ -70,7 +70,13 @@ public final class ClusterNode<T> implements AutoCloseable {
     }
 
     /** The same, which speaks TLS and only to nodes of its authority; in plain text for null. */
-    public static <T> ClusterNode<T> start(HostAddress self, Supplier<List<Address>> seedNodes, WireTypes types, HostVerdicts verdicts, Supplier<Behavior<T>> guardian, Credentials credentials) {
+    public static <T> ClusterNode<T> start(
+            HostAddress self,
+            Supplier<List<Address>> seedNodes,
+            WireTypes types,
+            HostVerdicts verdicts,
+            Supplier<Behavior<T>> guardian,
+            Credentials credentials) {
         ClusterNode<T> node = new ClusterNode<>(self, seedNodes, types, verdicts, guardian);
         node.credentials = credentials;
         node.startSystem();
@@ -98,7 +104,9 @@ public final class ClusterNode<T> implements AutoCloseable {
         }
         Config config = PekkoConfig.of(self, seedNodes.get());
         ActorSystemSetup setup = ActorSystemSetup.create(
-                BootstrapSetup.create(credentials == null ? config : ArteryTls.over(config)), types, new RegistryDowning.Verdicts(verdicts));
+                BootstrapSetup.create(credentials == null ? config : ArteryTls.over(config)),
+                types,
+                new RegistryDowning.Verdicts(verdicts));
         if (credentials != null) {
             setup = setup.withSetup(SSLEngineProviderSetup.create(unused -> new ArteryTls(credentials)));
         }

@@ -1,11 +1,12 @@
 package dev.stardust.cluster.protocol;
 
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.ThreadFactory;
+
 /** Threads that keep no process from ending. */
 public final class Daemons {
     private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
@@ -28,14 +29,18 @@ public final class Daemons {
 
     /** Has a task done again and again, also after it has failed. */
     public static void every(ScheduledExecutorService thread, long ms, String what, Runnable task) {
-        var unused = thread.scheduleWithFixedDelay(() -> {
-            try {
-                task.run();
-            } catch (RuntimeException e) {
-                if (!thread.isShutdown()) {
-                    LOG.info("{} has to wait: {}", what, Causes.text(e));
-                }
-            }
-        }, ms, ms, TimeUnit.MILLISECONDS);
+        var unused = thread.scheduleWithFixedDelay(
+                () -> {
+                    try {
+                        task.run();
+                    } catch (RuntimeException e) {
+                        if (!thread.isShutdown()) {
+                            LOG.info("{} has to wait: {}", what, Causes.text(e));
+                        }
+                    }
+                },
+                ms,
+                ms,
+                TimeUnit.MILLISECONDS);
     }
 }

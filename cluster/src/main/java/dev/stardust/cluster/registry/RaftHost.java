@@ -1,9 +1,6 @@
 package dev.stardust.cluster.registry;
 
 import dev.stardust.cluster.security.Credentials;
-import org.apache.ratis.grpc.GrpcConfigKeys;
-import org.apache.ratis.conf.Parameters;
-import org.apache.ratis.grpc.GrpcTlsConfig;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -11,7 +8,10 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.grpc.GrpcConfigKeys;
+import org.apache.ratis.grpc.GrpcTlsConfig;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -48,7 +48,7 @@ final class RaftHost {
 
     private final RaftSettings settings;
     private final RaftProperties properties;
- private final Parameters parameters = new Parameters();
+    private final Parameters parameters = new Parameters();
     private final RaftGroupId groupId;
     private volatile boolean left;
     private final LocalView view;
@@ -83,7 +83,7 @@ final class RaftHost {
                     .setGroup(RaftGroup.valueOf(groupId, peers))
                     .setOption(RaftStorage.StartupOption.RECOVER)
                     .setProperties(properties)
-.setParameters(parameters)
+                    .setParameters(parameters)
                     .setStateMachineRegistry(id -> new RegistryStateMachine(view))
                     .build();
             fresh.start();
@@ -114,10 +114,10 @@ final class RaftHost {
     }
 
     Parameters parameters() {
- return parameters;
- }
+        return parameters;
+    }
 
-RaftGroupId groupId() {
+    RaftGroupId groupId() {
         return groupId;
     }
 

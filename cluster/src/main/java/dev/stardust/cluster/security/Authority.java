@@ -1,35 +1,36 @@
 package dev.stardust.cluster.security;
 
-import java.util.Base64;
 import java.io.ByteArrayInputStream;
-import java.time.Duration;
 import java.io.IOException;
-import java.time.Instant;
-import java.security.SecureRandom;
-import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
-import org.bouncycastle.operator.OperatorCreationException;
-import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
-import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
-import org.bouncycastle.cert.X509v3CertificateBuilder;
-import org.bouncycastle.util.IPAddress;
-import org.bouncycastle.asn1.x509.GeneralNames;
-import org.bouncycastle.asn1.x509.GeneralName;
-import org.bouncycastle.asn1.x509.KeyUsage;
-import org.bouncycastle.asn1.x509.BasicConstraints;
-import org.bouncycastle.asn1.x509.Extension;
-import java.util.Date;
 import java.math.BigInteger;
-import javax.security.auth.x500.X500Principal;
-import java.security.spec.PKCS8EncodedKeySpec;
-import java.security.spec.ECGenParameterSpec;
-import java.security.cert.CertificateFactory;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
-import java.security.KeyStore;
-import java.security.KeyPairGenerator;
 import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.KeyStore;
 import java.security.PrivateKey;
+import java.security.SecureRandom;
+import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
+import java.security.spec.ECGenParameterSpec;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.Date;
+import javax.security.auth.x500.X500Principal;
+import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.cert.X509v3CertificateBuilder;
+import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
+import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
+import org.bouncycastle.operator.OperatorCreationException;
+import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+import org.bouncycastle.util.IPAddress;
+
 /** What signs the certificates of a cluster's nodes. Each node has it, and signs its own: none waits for another to renew. */
 public record Authority(X509Certificate certificate, PrivateKey key) {
     /** Clocks of hosts may be so far apart. */
@@ -48,9 +49,11 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
             KeyPair pair = pair();
             X500Principal name = new X500Principal("CN=Stardust " + cluster);
             return new Authority(
-                    signed(builder(name, name, pair, now, LIFE)
-                            .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
-                            .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign)), pair.getPrivate()),
+                    signed(
+                            builder(name, name, pair, now, LIFE)
+                                    .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
+                                    .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign)),
+                            pair.getPrivate()),
                     pair.getPrivate());
         } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
             throw new IllegalStateException("cannot make an authority", e);
@@ -61,9 +64,15 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
     KeyStore.PrivateKeyEntry issue(String address, Instant now, Duration life) {
         try {
             KeyPair pair = pair();
-            GeneralName name = new GeneralName(IPAddress.isValid(address) ? GeneralName.iPAddress : GeneralName.dNSName, address);
+            GeneralName name =
+                    new GeneralName(IPAddress.isValid(address) ? GeneralName.iPAddress : GeneralName.dNSName, address);
             X509Certificate leaf = signed(
-                    builder(certificate.getSubjectX500Principal(), new X500Principal("CN=Stardust node"), pair, now, life)
+                    builder(
+                                    certificate.getSubjectX500Principal(),
+                                    new X500Principal("CN=Stardust node"),
+                                    pair,
+                                    now,
+                                    life)
                             .addExtension(Extension.subjectAlternativeName, false, new GeneralNames(name)),
                     key);
             return new KeyStore.PrivateKeyEntry(pair.getPrivate(), new X509Certificate[] {leaf, certificate});
@@ -79,12 +88,21 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
     }
 
     @SuppressWarnings("JavaUtilDate") // The library takes no other.
-    private static X509v3CertificateBuilder builder(X500Principal issuer, X500Principal subject, KeyPair pair, Instant now, Duration life) {
-        return new JcaX509v3CertificateBuilder(issuer, new BigInteger(SERIAL_BITS, RANDOM), Date.from(now.minus(SKEW)), Date.from(now.plus(life)), subject, pair.getPublic());
+    private static X509v3CertificateBuilder builder(
+            X500Principal issuer, X500Principal subject, KeyPair pair, Instant now, Duration life) {
+        return new JcaX509v3CertificateBuilder(
+                issuer,
+                new BigInteger(SERIAL_BITS, RANDOM),
+                Date.from(now.minus(SKEW)),
+                Date.from(now.plus(life)),
+                subject,
+                pair.getPublic());
     }
 
-    private static X509Certificate signed(X509v3CertificateBuilder builder, PrivateKey by) throws GeneralSecurityException, OperatorCreationException {
-        return new JcaX509CertificateConverter().getCertificate(builder.build(new JcaContentSignerBuilder("SHA256withECDSA").build(by)));
+    private static X509Certificate signed(X509v3CertificateBuilder builder, PrivateKey by)
+            throws GeneralSecurityException, OperatorCreationException {
+        return new JcaX509CertificateConverter()
+                .getCertificate(builder.build(new JcaContentSignerBuilder("SHA256withECDSA").build(by)));
     }
 
     /** Its certificate, as PEM: all that a client needs. */
@@ -106,14 +124,17 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
     }
 
     private static String pem(String kind, byte[] bytes) {
-        return "-----BEGIN " + kind + "-----\n" + Base64.getMimeEncoder(PEM_LINE, new byte[] {'\n'}).encodeToString(bytes) + "\n-----END " + kind + "-----\n";
+        return "-----BEGIN " + kind + "-----\n"
+                + Base64.getMimeEncoder(PEM_LINE, new byte[] {'\n'}).encodeToString(bytes) + "\n-----END " + kind
+                + "-----\n";
     }
 
     /** Reads {@link #secretText}. */
     public static Authority parse(String text) throws IOException {
         try {
             return new Authority(
-                    (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(part(CERTIFICATE, text))),
+                    (X509Certificate) CertificateFactory.getInstance("X.509")
+                            .generateCertificate(new ByteArrayInputStream(part(CERTIFICATE, text))),
                     KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(part(KEY, text))));
         } catch (GeneralSecurityException | IllegalArgumentException e) {
             throw new IOException("it is no authority of a cluster: " + e.getMessage(), e);

@@ -1,24 +1,25 @@
 package dev.stardust.cluster.security;
 
+import java.net.Socket;
+import java.security.KeyStore;
+import java.security.Principal;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
 import java.util.UUID;
-import java.net.Socket;
-import java.security.cert.X509Certificate;
-import java.security.PrivateKey;
-import java.security.Principal;
-import java.security.KeyStore;
-import javax.net.ssl.SSLEngine;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.X509TrustManager;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
+import javax.net.ssl.X509TrustManager;
+
 /** What a node shows others, and whom it believes. Its certificate is made anew each day, when the next connection wants it. */
 public final class Credentials extends X509ExtendedKeyManager {
     /** The only version that is spoken. */
@@ -84,12 +85,17 @@ public final class Credentials extends X509ExtendedKeyManager {
     }
 
     private synchronized Optional<KeyStore.PrivateKeyEntry> entry(String alias) {
-        return issued.stream().filter(one -> one.getKey().equals(alias)).map(Map.Entry::getValue).findFirst();
+        return issued.stream()
+                .filter(one -> one.getKey().equals(alias))
+                .map(Map.Entry::getValue)
+                .findFirst();
     }
 
     @Override
     public X509Certificate[] getCertificateChain(String alias) {
-        return entry(alias).map(one -> Stream.of(one.getCertificateChain()).toArray(X509Certificate[]::new)).orElse(null);
+        return entry(alias)
+                .map(one -> Stream.of(one.getCertificateChain()).toArray(X509Certificate[]::new))
+                .orElse(null);
     }
 
     @Override

@@ -1,13 +1,14 @@
 package dev.stardust.cluster.security;
 
 import java.nio.ByteBuffer;
-import java.util.HexFormat;
-import java.security.SecureRandom;
 import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import javax.crypto.Cipher;
+import javax.crypto.Mac;
 import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
-import javax.crypto.Mac;
-import javax.crypto.Cipher;
+
 /**
  * Seals the payloads of one stream, or opens them, by AES-256-GCM: a counter of 8 bytes, the ciphertext, a tag of 16. A frame's kind and
  * number are part of what is proven, so none can be replayed. For one thread at a time.
@@ -86,9 +87,19 @@ public final class FrameSeal {
     private void begin(int mode, long number, byte kind, long sequence) throws GeneralSecurityException {
         if (number >>> KEY_SHIFT != keyNumber) {
             keyNumber = number >>> KEY_SHIFT;
-            key = new SecretKeySpec(hmac(secret, ByteBuffer.allocate(Long.BYTES).putLong(keyNumber).array()), "AES");
+            key = new SecretKeySpec(
+                    hmac(
+                            secret,
+                            ByteBuffer.allocate(Long.BYTES).putLong(keyNumber).array()),
+                    "AES");
         }
-        cipher.init(mode, key, new GCMParameterSpec(TAG_BITS, ByteBuffer.allocate(NONCE_BYTES).putLong(number).array()));
-        cipher.updateAAD(ByteBuffer.allocate(1 + Long.BYTES).put(kind).putLong(sequence).array());
+        cipher.init(
+                mode,
+                key,
+                new GCMParameterSpec(
+                        TAG_BITS,
+                        ByteBuffer.allocate(NONCE_BYTES).putLong(number).array()));
+        cipher.updateAAD(
+                ByteBuffer.allocate(1 + Long.BYTES).put(kind).putLong(sequence).array());
     }
 }

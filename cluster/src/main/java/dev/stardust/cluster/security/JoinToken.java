@@ -2,15 +2,16 @@ package dev.stardust.cluster.security;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.HexFormat;
-import java.time.Instant;
-import java.util.regex.Matcher;
+import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.regex.Pattern;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
+
 /**
  * Lets a node into a cluster until it expires, and tells the node whom to believe: {@code sdj1.EXPIRY.AUTHORITY.PROOF}.
  *
@@ -25,21 +26,26 @@ public record JoinToken(long untilS, String authority, String proof) {
     public static JoinToken of(Authority by, Instant until) {
         String authority = hash(by.certificate());
         byte[] said = ("sdj1." + until.getEpochSecond() + "." + authority).getBytes(StandardCharsets.US_ASCII);
-        return new JoinToken(until.getEpochSecond(), authority, HexFormat.of().formatHex(FrameSeal.hmac(by.key().getEncoded(), said)));
+        return new JoinToken(
+                until.getEpochSecond(),
+                authority,
+                HexFormat.of().formatHex(FrameSeal.hmac(by.key().getEncoded(), said)));
     }
 
     /** Reads one; fails with USAGE. */
     public static JoinToken parse(String text) {
         Matcher parts = FORM.matcher(text.strip());
         if (!parts.matches()) {
-            throw new ClusterException(ErrorCode.USAGE, "that is no join token: 'stardust cluster token' on a member prints one");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "that is no join token: 'stardust cluster token' on a member prints one");
         }
         return new JoinToken(Long.parseLong(parts.group(1)), parts.group(2), parts.group(3));
     }
 
     private static String hash(X509Certificate certificate) {
         try {
-            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(Authority.encoded(certificate)));
+            return HexFormat.of()
+                    .formatHex(MessageDigest.getInstance("SHA-256").digest(Authority.encoded(certificate)));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException(e);
         }
@@ -52,7 +58,8 @@ public record JoinToken(long untilS, String authority, String proof) {
             throw new ClusterException(ErrorCode.REFUSED, "the join token is not of this cluster");
         }
         if (now.getEpochSecond() >= untilS) {
-            throw new ClusterException(ErrorCode.REFUSED, "the join token has expired: make another by 'stardust cluster token'");
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "the join token has expired: make another by 'stardust cluster token'");
         }
     }
 

@@ -1,21 +1,22 @@
 package dev.stardust.cluster.security;
 
-import java.nio.file.Files;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import javax.net.ssl.TrustManagerFactory;
-import javax.net.ssl.TrustManager;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
+
 /** Whom a connection believes. Loads nothing but the JDK: the command line has it too. */
 public final class Trust {
     private Trust() {}
@@ -48,7 +49,8 @@ public final class Trust {
     /** For a client of the cluster whose authority's certificate is in that file. */
     public static SSLContext of(Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
-            return context(null, in((X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(in)));
+            return context(null, in((X509Certificate)
+                    CertificateFactory.getInstance("X.509").generateCertificate(in)));
         } catch (CertificateException e) {
             throw new IOException(file + " is no certificate: copy authority.pem from a node's data folder", e);
         }
@@ -59,7 +61,10 @@ public final class Trust {
         return context(null, new X509TrustManager() {
             @Override
             public void checkServerTrusted(X509Certificate[] chain, String type) throws CertificateException {
-                in(Stream.of(chain).filter(isAuthority).findFirst().orElseThrow(() -> new CertificateException("it is of another cluster than the token")))
+                in(Stream.of(chain)
+                                .filter(isAuthority)
+                                .findFirst()
+                                .orElseThrow(() -> new CertificateException("it is of another cluster than the token")))
                         .checkServerTrusted(chain, type);
             }
 

@@ -142,10 +142,10 @@ final class FrameFlyweight {
 
     /** The payload of an end or receipt frame. */
     StreamReceipt receipt() {
- return receipt(buffer, payloadOffset());
- }
+        return receipt(buffer, payloadOffset());
+    }
 
- static StreamReceipt receipt(DirectBuffer buffer, int at) {
+    static StreamReceipt receipt(DirectBuffer buffer, int at) {
         return new StreamReceipt(
                 buffer.getLong(at, LITTLE_ENDIAN),
                 buffer.getLong(at + 8, LITTLE_ENDIAN),

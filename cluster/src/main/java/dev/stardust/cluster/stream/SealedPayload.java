@@ -1,9 +1,10 @@
 package dev.stardust.cluster.stream;
 
-import org.agrona.DirectBuffer;
 import dev.stardust.cluster.security.FrameSeal;
-import org.agrona.concurrent.UnsafeBuffer;
+import org.agrona.DirectBuffer;
 import org.agrona.ExpandableArrayBuffer;
+import org.agrona.concurrent.UnsafeBuffer;
+
 /** The buffers in which the payloads of a sealed stream are sealed or opened. For one thread at a time. */
 final class SealedPayload {
     private final FrameSeal seal;
@@ -33,7 +34,9 @@ final class SealedPayload {
     DirectBuffer opened(FrameFlyweight frame, DirectBuffer buffer) {
         makeRoom(frame.payloadLength());
         buffer.getBytes(frame.payloadOffset(), sealed.byteArray(), 0, frame.payloadLength());
-        return seal.open(frame.kind(), frame.sequence(), sealed.byteArray(), frame.payloadLength(), plain.byteArray()) ? plain : null;
+        return seal.open(frame.kind(), frame.sequence(), sealed.byteArray(), frame.payloadLength(), plain.byteArray())
+                ? plain
+                : null;
     }
 
     private void makeRoom(int bytes) {

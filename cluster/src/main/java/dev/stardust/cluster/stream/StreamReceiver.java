@@ -24,7 +24,7 @@ public final class StreamReceiver implements AutoCloseable {
     private final ControlledFragmentAssembler assembler = new ControlledFragmentAssembler(this::onMessage);
 
     private Subscription subscription;
- private final SealedPayload sealed;
+    private final SealedPayload sealed;
     private FrameHandler handler;
     private long nextSequence;
     private RuntimeException failure;
@@ -35,7 +35,7 @@ public final class StreamReceiver implements AutoCloseable {
 
     StreamReceiver(StreamSession session) {
         this.session = session;
- sealed = SealedPayload.of(session);
+        sealed = SealedPayload.of(session);
     }
 
     /** Called once, before anything else. */
@@ -139,7 +139,9 @@ public final class StreamReceiver implements AutoCloseable {
         int extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
         boolean sound = frame.wrap(buffer, offset, length, session.token(), extraBytes) == FrameFlyweight.Fault.NONE;
         // Who listens in knows the token of a sealed stream, and can send its frames again.
-        DirectBuffer payload = !sound ? null : sealed == null ? buffer : frame.sequence() < nextSequence ? null : sealed.opened(frame, buffer);
+        DirectBuffer payload = !sound
+                ? null
+                : sealed == null ? buffer : frame.sequence() < nextSequence ? null : sealed.opened(frame, buffer);
         if (payload == null) {
             refused.incrementAndGet();
             return Action.COMMIT;
@@ -154,7 +156,7 @@ public final class StreamReceiver implements AutoCloseable {
             case FrameFlyweight.KIND_DATA -> {
                 int checksum = frame.checksum();
                 int payloadLength = frame.payloadLength() - extraBytes;
- if (!handler.onFrame(payload, at, payloadLength)) {
+                if (!handler.onFrame(payload, at, payloadLength)) {
                     return Action.ABORT;
                 }
                 tally.add(payloadLength, checksum);

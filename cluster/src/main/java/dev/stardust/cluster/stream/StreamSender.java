@@ -29,8 +29,8 @@ public final class StreamSender implements AutoCloseable {
     private final IdleStrategy idle = StreamIdle.napping(1);
 
     private UnsafeBuffer large;
- private final SealedPayload sealed;
- private final int extraBytes;
+    private final SealedPayload sealed;
+    private final int extraBytes;
     private long sequence;
     private boolean connectedOnce;
     private boolean finished;
@@ -38,8 +38,8 @@ public final class StreamSender implements AutoCloseable {
     StreamSender(StreamSession session, ExclusivePublication publication) {
         this.session = session;
         this.publication = publication;
- sealed = SealedPayload.of(session);
- extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
+        sealed = SealedPayload.of(session);
+        extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
     }
 
     public StreamSession session() {
@@ -170,7 +170,9 @@ public final class StreamSender implements AutoCloseable {
         }
         int frameLength = FrameFlyweight.HEADER_LENGTH + length + extraBytes;
         PayloadWriter payload = sealed == null ? writer : sealed.sealing(kind, sequence, length, writer);
-        return frameLength <= publication.maxPayloadLength() ? claimed(kind, length, frameLength, payload) : composed(kind, length, frameLength, payload);
+        return frameLength <= publication.maxPayloadLength()
+                ? claimed(kind, length, frameLength, payload)
+                : composed(kind, length, frameLength, payload);
     }
 
     private boolean claimed(byte kind, int length, int frameLength, PayloadWriter writer) {
@@ -181,7 +183,7 @@ public final class StreamSender implements AutoCloseable {
         try {
             writer.write(claim.buffer(), claim.offset() + FrameFlyweight.HEADER_LENGTH);
             checksum = frame.seal(claim.buffer(), claim.offset(), kind, session.token(), sequence, length + extraBytes);
- } catch (RuntimeException e) {
+        } catch (RuntimeException e) {
             claim.abort();
             throw e;
         }
@@ -199,7 +201,7 @@ public final class StreamSender implements AutoCloseable {
         }
         writer.write(large, FrameFlyweight.HEADER_LENGTH);
         int checksum = frame.seal(large, 0, kind, session.token(), sequence, length + extraBytes);
- if (!accepted(publication.offer(large, 0, frameLength))) {
+        if (!accepted(publication.offer(large, 0, frameLength))) {
             return false;
         }
         count(kind, length, checksum);

@@ -12,7 +12,7 @@ package dev.stardust.cluster.stream;
  * @param secret what its payloads are sealed with; null if they are not
  */
 public record StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes, String secret) {
- public static final int MIN_MTU_BYTES = 1408;
+    public static final int MIN_MTU_BYTES = 1408;
     public static final int MAX_MTU_BYTES = 65504;
 
     public StreamSession {
@@ -23,11 +23,11 @@ public record StreamSession(String endpoint, int streamId, int sessionId, long t
     }
 
     /** One in plain text. */
- public StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes) {
- this(endpoint, streamId, sessionId, token, mtuBytes, null);
- }
+    public StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes) {
+        this(endpoint, streamId, sessionId, token, mtuBytes, null);
+    }
 
-static void checkMtu(int mtuBytes) {
+    static void checkMtu(int mtuBytes) {
         if (mtuBytes < MIN_MTU_BYTES || mtuBytes > MAX_MTU_BYTES || mtuBytes % 32 != 0) {
             throw new IllegalArgumentException("MTU " + mtuBytes + " is not a multiple of 32 from " + MIN_MTU_BYTES
                     + " to " + MAX_MTU_BYTES + " bytes");

@@ -30,7 +30,7 @@ public final class StreamTransport implements AutoCloseable {
     private final String endpoint;
     private Aeron aeron;
     private boolean closed;
- private volatile boolean seals;
+    private volatile boolean seals;
 
     private StreamTransport(Path aeronFolder, String endpoint) {
         this.aeronFolder = aeronFolder;
@@ -102,7 +102,12 @@ public final class StreamTransport implements AutoCloseable {
     /** Opens the receiving end of a new stream; its session goes to the sender. */
     public StreamReceiver openReceiver(int mtuBytes) {
         StreamSession session = new StreamSession(
-                endpoint, random.nextInt() & Integer.MAX_VALUE, random.nextInt(), random.nextLong(), mtuBytes, seals ? FrameSeal.newSecret(random) : null);
+                endpoint,
+                random.nextInt() & Integer.MAX_VALUE,
+                random.nextInt(),
+                random.nextLong(),
+                mtuBytes,
+                seals ? FrameSeal.newSecret(random) : null);
         StreamReceiver receiver = new StreamReceiver(session);
         String channel = new ChannelUriStringBuilder()
                 .media("udp")

@@ -1,8 +1,9 @@
 package dev.stardust.hypervisor.libc;
 
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.lang.ref.Reference;
+
 /**
  * A timer of the kernel that kills this process, also one that is stopped or starved (timer_create(2)). Its clock goes on while the
  * machine sleeps.

@@ -43,7 +43,7 @@ public final class HostDriver implements WorkerDriver {
     private final String self;
     private final Path aeronFolder;
     private final String endpoint;
- private boolean seals;
+    private boolean seals;
     private final VmHost vmHost;
     private final Workers workers;
     private final ActorRef<HostActor.Command> host;
@@ -156,7 +156,9 @@ public final class HostDriver implements WorkerDriver {
         CompletionStage<?> able = !seals
                 ? CompletableFuture.completedStage(null)
                 : machine.request(MigrationOps.SEALS, Map.of(), QUICK).exceptionally(failure -> {
-                    throw new IllegalStateException("its worker cannot encrypt: if an older Stardust started the VM, restart that once", failure);
+                    throw new IllegalStateException(
+                            "its worker cannot encrypt: if an older Stardust started the VM, restart that once",
+                            failure);
                 });
         return able.thenCompose(known -> step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
                 .thenCompose(begun -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))

@@ -53,7 +53,8 @@ final class MachineMigration {
         return stopped;
     }
 
-    synchronized CompletableFuture<MigrationOps.Opened> startReceiving(String aeronFolder, String endpoint, boolean sealed) {
+    synchronized CompletableFuture<MigrationOps.Opened> startReceiving(
+            String aeronFolder, String endpoint, boolean sealed) {
         requireAlive();
         if (receiving == null) {
             receiving = ReceiveSession.start(vm, transports, Path.of(aeronFolder), endpoint, sealed);

@@ -1,15 +1,15 @@
 package dev.stardust.migration.worker;
 
-import java.util.concurrent.CompletableFuture;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.WorkerOp;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
@@ -105,9 +105,9 @@ public final class MigrationOps {
     public static Map<String, WorkerOp> all() {
         MigrationOps ops = new MigrationOps();
         return Map.of(
- SEALS,
- (args, vm, events) -> CompletableFuture.completedStage(JsonNodeFactory.instance.objectNode()),
- SEND_START,
+                SEALS,
+                (args, vm, events) -> CompletableFuture.completedStage(JsonNodeFactory.instance.objectNode()),
+                SEND_START,
                 (args, vm, events) -> {
                     SendStart start = fromTree(args, SendStart.class);
                     return ops.with(vm, m -> m.startSending(given(start.aeronFolder()), given(start.session())));
@@ -125,7 +125,9 @@ public final class MigrationOps {
                 RECEIVE_START,
                 (args, vm, events) -> {
                     ReceiveStart start = fromTree(args, ReceiveStart.class);
-                    return ops.with(vm, m -> m.startReceiving(given(start.aeronFolder()), given(start.endpoint()), start.sealed()));
+                    return ops.with(
+                            vm,
+                            m -> m.startReceiving(given(start.aeronFolder()), given(start.endpoint()), start.sealed()));
                 },
                 RECEIVE_HOLD,
                 (args, vm, events) -> ops.with(vm, m -> m.receiver().held()));

@@ -24,7 +24,7 @@ final class ReceiveSession {
     private final SharedTransports transports;
     private final Path aeronFolder;
     private final String endpoint;
- private final boolean sealed;
+    private final boolean sealed;
 
     private final CompletableFuture<MigrationOps.Opened> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> held = new CompletableFuture<>();
@@ -32,17 +32,19 @@ final class ReceiveSession {
     private volatile StreamReceiver receiver;
     private volatile boolean stopped;
 
-    private ReceiveSession(HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
+    private ReceiveSession(
+            HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
         this.vm = vm;
         this.machine = vm.machineAs(LocalMachine.class);
         this.transports = transports;
- this.sealed = sealed;
+        this.sealed = sealed;
         this.aeronFolder = aeronFolder;
         this.endpoint = endpoint;
     }
 
     /** Begins to receive into a machine that has not run and has no kernel. */
-    static ReceiveSession start(HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
+    static ReceiveSession start(
+            HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
         ReceiveSession session = new ReceiveSession(vm, transports, aeronFolder, endpoint, sealed);
         if (vm.spec().boot() != null || session.machine.statusNow().phase() != Phase.CREATED) {
             throw new WorkerException(

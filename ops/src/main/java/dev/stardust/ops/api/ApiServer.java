@@ -1,11 +1,11 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Clusters;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
 import io.javalin.Javalin;
@@ -45,8 +45,8 @@ public final class ApiServer implements AutoCloseable {
     private final Door door;
     private final JobTable jobs = new JobTable();
     private final Javalin server;
- private String host;
- private int port;
+    private String host;
+    private int port;
 
     /**
      * A server that is not listening yet.
@@ -67,7 +67,7 @@ public final class ApiServer implements AutoCloseable {
             config.http.maxRequestSize = MAX_BODY_BYTES;
             config.useVirtualThreads = false;
             config.jetty.threadPool = new QueuedThreadPool(MAX_THREADS, 4);
- config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, door, host, port));
+            config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, door, host, port));
         });
         server.before("/v1/*", this::authorize);
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
@@ -86,10 +86,10 @@ public final class ApiServer implements AutoCloseable {
 
     /** Listens; fails with a clear message when the port is taken. */
     public void start(String host, int port) {
- this.host = host;
- this.port = port;
- try {
- server.start();
+        this.host = host;
+        this.port = port;
+        try {
+            server.start();
         } catch (RuntimeException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -156,9 +156,13 @@ public final class ApiServer implements AutoCloseable {
     private void authorize(Context ctx) {
         boolean secure = ctx.req().isSecure();
         if (!secure && !door.takesPlainText() && !isOfThisMachine(ctx)) {
-            fail(ctx, new ClusterException(ErrorCode.REFUSED, door.tls().isPresent()
-                    ? "this node speaks TLS to other machines: put authority.pem of its data folder beside your token file; a node joins by 'cluster join --token'"
-                    : "this node is in no cluster yet, and takes commands only on its own machine"));
+            fail(
+                    ctx,
+                    new ClusterException(
+                            ErrorCode.REFUSED,
+                            door.tls().isPresent()
+                                    ? "this node speaks TLS to other machines: put authority.pem of its data folder beside your token file; a node joins by 'cluster join --token'"
+                                    : "this node is in no cluster yet, and takes commands only on its own machine"));
             ctx.status(HttpStatus.FORBIDDEN).skipRemainingHandlers();
             return;
         }
@@ -174,12 +178,15 @@ public final class ApiServer implements AutoCloseable {
                             ErrorCode.REFUSED,
                             "wrong or missing API token: give the node's token file with --token-file or"
                                     + " STARDUST_TOKEN_FILE"));
-            ctx.header("WWW-Authenticate", "Bearer").status(HttpStatus.UNAUTHORIZED).skipRemainingHandlers();
+            ctx.header("WWW-Authenticate", "Bearer")
+                    .status(HttpStatus.UNAUTHORIZED)
+                    .skipRemainingHandlers();
         }
     }
 
     private static boolean isOfThisMachine(Context ctx) {
-        return ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr()) || ctx.req().getRemoteAddr().startsWith("127.");
+        return ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr())
+                || ctx.req().getRemoteAddr().startsWith("127.");
     }
 
     private static void answer(Context ctx, Object answer) {

@@ -2,6 +2,7 @@ package dev.stardust.ops.api;
 
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
+
 /** Who gets into a node's API. */
 public interface Door {
     /** What clients must present. */

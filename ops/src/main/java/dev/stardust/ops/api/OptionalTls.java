@@ -1,22 +1,23 @@
 package dev.stardust.ops.api;
 
-import java.nio.ByteBuffer;
 import dev.stardust.cluster.security.Credentials;
+import java.nio.ByteBuffer;
 import org.eclipse.jetty.http.HttpVersion;
+import org.eclipse.jetty.io.Connection;
+import org.eclipse.jetty.io.EndPoint;
+import org.eclipse.jetty.server.AbstractConnectionFactory;
+import org.eclipse.jetty.server.ConnectionFactory;
+import org.eclipse.jetty.server.Connector;
+import org.eclipse.jetty.server.DetectorConnectionFactory;
+import org.eclipse.jetty.server.HttpConfiguration;
+import org.eclipse.jetty.server.HttpConnectionFactory;
+import org.eclipse.jetty.server.SecureRequestCustomizer;
+import org.eclipse.jetty.server.Server;
+import org.eclipse.jetty.server.ServerConnector;
+import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.util.component.LifeCycle;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
-import org.eclipse.jetty.io.EndPoint;
-import org.eclipse.jetty.io.Connection;
-import org.eclipse.jetty.server.HttpConnectionFactory;
-import org.eclipse.jetty.server.DetectorConnectionFactory;
-import org.eclipse.jetty.server.ServerConnector;
-import org.eclipse.jetty.server.SecureRequestCustomizer;
-import org.eclipse.jetty.server.HttpConfiguration;
-import org.eclipse.jetty.server.Server;
-import org.eclipse.jetty.server.Connector;
-import org.eclipse.jetty.server.SslConnectionFactory;
-import org.eclipse.jetty.server.ConnectionFactory;
-import org.eclipse.jetty.server.AbstractConnectionFactory;
+
 /** Takes TLS at the port of plain HTTP. Nothing of it is loaded before the first such connection. */
 final class OptionalTls extends AbstractConnectionFactory implements ConnectionFactory.Detecting {
     /** The first byte of a TLS connection. */
@@ -32,7 +33,8 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
 
     static Connector connector(Server server, HttpConfiguration http, Door door, String host, int port) {
         http.addCustomizer(new SecureRequestCustomizer(false));
-        ServerConnector connector = new ServerConnector(server, new DetectorConnectionFactory(new OptionalTls(door)), new HttpConnectionFactory(http));
+        ServerConnector connector = new ServerConnector(
+                server, new DetectorConnectionFactory(new OptionalTls(door)), new HttpConnectionFactory(http));
         connector.setHost(host);
         connector.setPort(port);
         return connector;
@@ -43,7 +45,9 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
         if (!first.hasRemaining()) {
             return Detection.NEED_MORE_BYTES;
         }
-        return first.get(first.position()) == HANDSHAKE && door.tls().isPresent() ? Detection.RECOGNIZED : Detection.NOT_RECOGNIZED;
+        return first.get(first.position()) == HANDSHAKE && door.tls().isPresent()
+                ? Detection.RECOGNIZED
+                : Detection.NOT_RECOGNIZED;
     }
 
     @Override

@@ -1,12 +1,12 @@
 package dev.stardust.ops.api;
 
-import java.util.function.Supplier;
 import dev.stardust.ops.resource.Operation;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** Who does what a node can be asked for: over HTTP, and within a process. */
 public final class Routes {
@@ -17,7 +17,7 @@ public final class Routes {
     }
 
     private final Map<Operation<?, ?>, Handler<?, ?>> handlers = new LinkedHashMap<>();
- private Around around = new Around() {};
+    private Around around = new Around() {};
 
     /** Has an operation done by that. */
     public <Q, A> Routes on(Operation<Q, A> operation, Handler<Q, A> handler) {
@@ -53,7 +53,8 @@ public final class Routes {
     /** What operations pass. */
     public interface Around {
         /** Does one by {@code work}, which does not throw. */
-        default <Q, A> CompletionStage<A> around(Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+        default <Q, A> CompletionStage<A> around(
+                Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
             return work.get();
         }
     }

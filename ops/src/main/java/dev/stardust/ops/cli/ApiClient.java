@@ -1,10 +1,5 @@
 package dev.stardust.ops.cli;
 
-import javax.net.ssl.SSLException;
-import javax.net.ssl.HttpsURLConnection;
-import javax.net.ssl.SSLSocketFactory;
-import javax.net.ssl.SSLContext;
-import java.net.HttpRetryException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.ops.resource.Api;
@@ -14,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.ConnectException;
+import java.net.HttpRetryException;
 import java.net.HttpURLConnection;
 import java.net.SocketTimeoutException;
 import java.net.URI;
@@ -23,6 +19,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Matcher;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocketFactory;
 
 /** Talks to a node's HTTP API. {@code HttpURLConnection} because {@code java.net.http} costs 650 ms more to load. */
 public final class ApiClient {
@@ -35,7 +35,7 @@ public final class ApiClient {
 
     private final String address;
     private final String token;
- private final SSLSocketFactory sockets;
+    private final SSLSocketFactory sockets;
 
     /** Whether the node has answered with bytes as they are, and so takes them too. */
     private volatile boolean takesPlain;
@@ -177,8 +177,10 @@ public final class ApiClient {
     /** What is answered, with the rest of it if the answer is of bytes as they are. */
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
         try {
-            HttpURLConnection http = (HttpURLConnection)
-                    URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path).toURL().openConnection();
+            HttpURLConnection http =
+                    (HttpURLConnection) URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path)
+                            .toURL()
+                            .openConnection();
             if (sockets != null && http instanceof HttpsURLConnection https) {
                 https.setSSLSocketFactory(sockets);
                 https.setHostnameVerifier((name, session) -> true); // The authority signs for its own nodes alone.
@@ -190,7 +192,7 @@ public final class ApiClient {
                 http.setRequestProperty("Authorization", "Bearer " + token);
             }
             http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
-headers.forEach(http::setRequestProperty);
+            headers.forEach(http::setRequestProperty);
             if (body != null) {
                 http.setDoOutput(true);
                 http.setFixedLengthStreamingMode(body.length);
@@ -213,9 +215,17 @@ headers.forEach(http::setRequestProperty);
                     e);
         } catch (HttpRetryException e) {
             // What a 401 comes as, without its body, after a request with one.
-            throw new CliException(CliException.REFUSED, "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE", e);
+            throw new CliException(
+                    CliException.REFUSED,
+                    "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE",
+                    e);
         } catch (SSLException e) {
-            throw new CliException(CliException.REFUSED, "the node at " + address + " speaks no TLS, or is of another cluster than the authority that is known here: " + e.getMessage(), e);
+            throw new CliException(
+                    CliException.REFUSED,
+                    "the node at " + address
+                            + " speaks no TLS, or is of another cluster than the authority that is known here: "
+                            + e.getMessage(),
+                    e);
         } catch (UnknownHostException e) {
             throw new CliException(CliException.REFUSED, "the host of " + address + " is unknown: check --node");
         } catch (SocketTimeoutException e) {

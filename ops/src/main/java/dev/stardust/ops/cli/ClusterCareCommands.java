@@ -1,25 +1,33 @@
 package dev.stardust.ops.cli;
 
-import java.util.concurrent.Callable;
+import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
-import picocli.CommandLine.Command;
-import java.nio.file.Files;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import dev.stardust.hypervisor.libc.OwnerOnly;
 import picocli.CommandLine.Parameters;
-import java.nio.file.Path;
-import java.io.PrintWriter;
-import dev.stardust.chunk.file.SealedJson;
-import dev.stardust.ops.launch.TokenFile;
+
 /** What {@code stardust cluster} does for encryption, and after a disaster. */
 final class ClusterCareCommands {
     private ClusterCareCommands() {}
 
-    @Command(name = "token", mixinStandardHelpOptions = true, description = "Prints a token with which nodes join. Who has it gets all that a member has.")
+    @Command(
+            name = "token",
+            mixinStandardHelpOptions = true,
+            description = "Prints a token with which nodes join. Who has it gets all that a member has.")
     static final class Token extends AskCommand<Clusters.Token> {
-        @Option(names = "--ttl", paramLabel = "TIME", defaultValue = "1h", description = "how long it is good: 90s, 10m, 24h (default 1h)")
+        @Option(
+                names = "--ttl",
+                paramLabel = "TIME",
+                defaultValue = "1h",
+                description = "how long it is good: 90s, 10m, 24h (default 1h)")
         private String ttl;
 
         @Override
@@ -33,7 +41,11 @@ final class ClusterCareCommands {
         }
     }
 
-    @Command(name = "secure", mixinStandardHelpOptions = true, description = "Switches a cluster from plain text to TLS, for good. VMs run on; commands wait some seconds.")
+    @Command(
+            name = "secure",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Switches a cluster from plain text to TLS, for good. VMs run on; commands wait some seconds.")
     static final class Secure extends AskCommand<Clusters.Secured> {
         @Override
         Clusters.Secured ask(ApiClient client) {
@@ -47,7 +59,11 @@ final class ClusterCareCommands {
         }
     }
 
-    @Command(name = "backup", mixinStandardHelpOptions = true, description = "Writes the registry to a file: names and places of all that the cluster has, without its chunks.")
+    @Command(
+            name = "backup",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Writes the registry to a file: names and places of all that the cluster has, without its chunks.")
     static final class Backup implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -67,7 +83,8 @@ final class ClusterCareCommands {
         static void write(Path file, Clusters.Backup backup) throws IOException {
             Path whole = file.toAbsolutePath();
             if (Files.isDirectory(whole) || !Files.isDirectory(whole.getParent())) {
-                throw new CliException(CliException.USAGE, file + " is a folder, or in none that is there: name a file");
+                throw new CliException(
+                        CliException.USAGE, file + " is a folder, or in none that is there: name a file");
             }
             Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
             Path made = folder.resolve("backup");
@@ -86,7 +103,9 @@ final class ClusterCareCommands {
         @Mixin
         private NodeOptions node;
 
-        @Option(names = {"-y", "--yes"}, description = "do not ask")
+        @Option(
+                names = {"-y", "--yes"},
+                description = "do not ask")
         private boolean yes;
 
         @Option(names = "--dry-run", description = "only tell what it would do")
@@ -95,12 +114,15 @@ final class ClusterCareCommands {
         int refound(Clusters.Backup backup) throws IOException {
             ApiClient client = node.client();
             Clusters.Recovery plan = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(false, backup), "");
-            System.out.println("a new registry is made from " + (backup == null ? "that of " : "") + plan.from() + ", for " + String.join(", ", plan.hosts()));
-            System.out.println(backup == null
-                    ? "lost: the last changes, if only hosts that are away had heard of them"
-                    : "lost: images, snapshots and settings that are newer; VMs on these hosts stay");
+            System.out.println("a new registry is made from " + (backup == null ? "that of " : "") + plan.from()
+                    + ", for " + String.join(", ", plan.hosts()));
+            System.out.println(
+                    backup == null
+                            ? "lost: the last changes, if only hosts that are away had heard of them"
+                            : "lost: images, snapshots and settings that are newer; VMs on these hosts stay");
             if (!plan.away().isEmpty()) {
-                System.out.println("dead from then on: " + String.join(", ", plan.away()) + "; BE SURE THAT THESE ARE OFF, or VMs may run twice");
+                System.out.println("dead from then on: " + String.join(", ", plan.away())
+                        + "; BE SURE THAT THESE ARE OFF, or VMs may run twice");
             }
             plan.vms().forEach(vm -> System.out.println("on a dead host: VM " + vm));
             plan.volumes().forEach(volume -> System.out.println("on a dead host: volume " + volume));
@@ -111,12 +133,16 @@ final class ClusterCareCommands {
                 throw new CliException(CliException.REFUSED, "nothing was done: --yes goes on without asking");
             }
             Clusters.Recovery made = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(true, backup), "");
-            System.out.println("the cluster is back" + (made.away().isEmpty() ? "" : "; 'stardust node rm' gives up the hosts that will not be"));
+            System.out.println("the cluster is back"
+                    + (made.away().isEmpty() ? "" : "; 'stardust node rm' gives up the hosts that will not be"));
             return 0;
         }
     }
 
-    @Command(name = "recover", mixinStandardHelpOptions = true, description = "Makes a working cluster of the hosts that are left when the majority of the voters is lost.")
+    @Command(
+            name = "recover",
+            mixinStandardHelpOptions = true,
+            description = "Makes a working cluster of the hosts that are left when the majority of the voters is lost.")
     static final class Recover extends Refounding {
         @Override
         public Integer call() throws IOException {
@@ -124,12 +150,19 @@ final class ClusterCareCommands {
         }
     }
 
-    @Command(name = "restore", mixinStandardHelpOptions = true, description = "Puts a backup in the place of the registry. VMs run on.")
+    @Command(
+            name = "restore",
+            mixinStandardHelpOptions = true,
+            description = "Puts a backup in the place of the registry. VMs run on.")
     static final class Restore extends Refounding {
         @Parameters(paramLabel = "FILE")
         private Path file;
 
-        @Option(names = "--data", paramLabel = "FOLDER", description = "for a node that does not start, its registry being damaged: it restores the file at its next start")
+        @Option(
+                names = "--data",
+                paramLabel = "FOLDER",
+                description =
+                        "for a node that does not start, its registry being damaged: it restores the file at its next start")
         private Path data;
 
         @Override
@@ -137,7 +170,8 @@ final class ClusterCareCommands {
             if (!Files.isRegularFile(file)) {
                 throw new CliException(CliException.NOT_FOUND, "there is no file " + file);
             }
-            Clusters.Backup backup = SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class);
+            Clusters.Backup backup =
+                    SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class);
             if (data == null) {
                 return refound(backup);
             }
@@ -147,7 +181,8 @@ final class ClusterCareCommands {
             if (!dryRun) {
                 Backup.write(data.resolve(Clusters.Backup.PENDING), backup);
             }
-            System.out.println("the node of " + data + (dryRun ? " would restore" : " restores") + " the backup of " + backup.made() + " at its next start");
+            System.out.println("the node of " + data + (dryRun ? " would restore" : " restores") + " the backup of "
+                    + backup.made() + " at its next start");
             return 0;
         }
     }

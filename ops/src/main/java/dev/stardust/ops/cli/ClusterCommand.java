@@ -1,18 +1,28 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Option;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Made;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "cluster",
         mixinStandardHelpOptions = true,
         description = "Makes a cluster, joins it, shows it.",
-        subcommands = {ClusterCommand.Init.class, ClusterCommand.Join.class, ClusterCommand.Status.class, UpkeepCommands.Settings.class, ClusterCareCommands.Token.class, ClusterCareCommands.Secure.class, ClusterCareCommands.Backup.class, ClusterCareCommands.Recover.class, ClusterCareCommands.Restore.class})
+        subcommands = {
+            ClusterCommand.Init.class,
+            ClusterCommand.Join.class,
+            ClusterCommand.Status.class,
+            UpkeepCommands.Settings.class,
+            ClusterCareCommands.Token.class,
+            ClusterCareCommands.Secure.class,
+            ClusterCareCommands.Backup.class,
+            ClusterCareCommands.Recover.class,
+            ClusterCareCommands.Restore.class
+        })
 final class ClusterCommand {
     @Command(name = "init", mixinStandardHelpOptions = true, description = "Makes a new cluster of the node talked to.")
     static final class Init extends AskCommand<Made> {
@@ -20,18 +30,21 @@ final class ClusterCommand {
         private boolean secure;
 
         private boolean tls;
+
         @Override
         Made ask(ApiClient client) {
             Made made = client.askWith("secure=" + secure, Nodes.INIT, null);
- tls = Boolean.TRUE.equals(client.ask(Nodes.CLUSTER, null).tls());
- return made;
+            tls = Boolean.TRUE.equals(client.ask(Nodes.CLUSTER, null).tls());
+            return made;
         }
 
         @Override
         void show(PrintWriter out, Made cluster) {
-            out.println("cluster " + cluster.uuid() + " made; next: " + (tls
-                    ? "stardust cluster token, and on each other host: stardust cluster join --token TOKEN "
-                    : "stardust cluster join --node OTHER ") + cluster.address());
+            out.println("cluster " + cluster.uuid() + " made; next: "
+                    + (tls
+                            ? "stardust cluster token, and on each other host: stardust cluster join --token TOKEN "
+                            : "stardust cluster join --node OTHER ")
+                    + cluster.address());
         }
     }
 
@@ -40,8 +53,11 @@ final class ClusterCommand {
         @Parameters(paramLabel = "MEMBER", description = "host:port of the API of any member")
         private String member;
 
- @Option(names = "--token", paramLabel = "TOKEN", description = "of 'cluster token', for a cluster that speaks TLS")
- private String token;
+        @Option(
+                names = "--token",
+                paramLabel = "TOKEN",
+                description = "of 'cluster token', for a cluster that speaks TLS")
+        private String token;
 
         @Override
         Made ask(ApiClient client) {

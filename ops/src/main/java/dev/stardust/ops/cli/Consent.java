@@ -1,9 +1,10 @@
 package dev.stardust.ops.cli;
 
 import java.io.BufferedReader;
-import java.nio.charset.Charset;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.nio.charset.Charset;
+
 /** Asks the user before something is lost. */
 final class Consent {
     private Consent() {}

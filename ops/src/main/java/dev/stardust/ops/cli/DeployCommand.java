@@ -36,7 +36,10 @@ final class DeployCommand implements Callable<Integer> {
     @Mixin
     private FileOptions options;
 
-    @Option(names = "--plan", paramLabel = "ID", description = "in place of a file: do just what 'stardust plan' has shown, or nothing")
+    @Option(
+            names = "--plan",
+            paramLabel = "ID",
+            description = "in place of a file: do just what 'stardust plan' has shown, or nothing")
     private String planned;
 
     @Option(names = "--dry-run", description = "only show what would be done to each VM")
@@ -55,7 +58,9 @@ final class DeployCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (planned == null ? file == null : file != null || dryRun || !options.query().isEmpty()) {
+        if (planned == null
+                ? file == null
+                : file != null || dryRun || !options.query().isEmpty()) {
             throw new CliException(CliException.USAGE, "deploy takes a FILE with its options, or --plan ID alone");
         }
         ApiClient client = node.client();

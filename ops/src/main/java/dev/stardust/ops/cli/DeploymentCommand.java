@@ -1,23 +1,34 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Command;
 import dev.stardust.ops.resource.Deployments;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.ops.resource.Named;
-import java.util.Objects;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
-import java.io.PrintWriter;
-import java.util.stream.Stream;
 import dev.stardust.ops.resource.Deployments.Details;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.Plan;
-import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Deployments.Summary;
-@Command(name = "deployment", mixinStandardHelpOptions = true, description = "Shows, scales, rolls back and removes deployments.",
-        subcommands = {DeploymentCommand.Ls.class, DeploymentCommand.Inspect.class, DeploymentCommand.History.class, DeploymentCommand.Scale.class,
-            DeploymentCommand.Rollback.class, DeploymentCommand.Quota.class, DeploymentCommand.Remove.class})
+import dev.stardust.ops.resource.Deployments.Version;
+import dev.stardust.ops.resource.Named;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "deployment",
+        mixinStandardHelpOptions = true,
+        description = "Shows, scales, rolls back and removes deployments.",
+        subcommands = {
+            DeploymentCommand.Ls.class,
+            DeploymentCommand.Inspect.class,
+            DeploymentCommand.History.class,
+            DeploymentCommand.Scale.class,
+            DeploymentCommand.Rollback.class,
+            DeploymentCommand.Quota.class,
+            DeploymentCommand.Remove.class
+        })
 final class DeploymentCommand {
     /** Of one deployment. */
     abstract static class OnOne<A> extends AskCommand<A> {
@@ -35,7 +46,12 @@ final class DeploymentCommand {
         @Override
         void show(PrintWriter out, Summary[] all) {
             TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION");
-            Stream.of(all).forEach(one -> table.row(one.name(), one.running() + " of " + one.vms(), one.memoryMib() + " MiB", one.revision() == 0 ? "" : one.revision()));
+            Stream.of(all)
+                    .forEach(one -> table.row(
+                            one.name(),
+                            one.running() + " of " + one.vms(),
+                            one.memoryMib() + " MiB",
+                            one.revision() == 0 ? "" : one.revision()));
             table.print(out);
         }
     }
@@ -53,13 +69,20 @@ final class DeploymentCommand {
             out.println();
             out.println("# quota: " + Quota.words(details.quota()));
             details.history().stream().reduce((earlier, later) -> later).ifPresent(file -> {
-                out.println("# revision " + file.revision() + (file.counts().isEmpty() ? "" : ", scaled to " + file.counts()));
-                Objects.requireNonNullElse(file.text(), "# too long to be kept").lines().map(Printable::of).forEach(out::println);
+                out.println("# revision " + file.revision()
+                        + (file.counts().isEmpty() ? "" : ", scaled to " + file.counts()));
+                Objects.requireNonNullElse(file.text(), "# too long to be kept")
+                        .lines()
+                        .map(Printable::of)
+                        .forEach(out::println);
             });
         }
     }
 
-    @Command(name = "history", mixinStandardHelpOptions = true, description = "Lists a deployment's last ten files; -o json has their texts.")
+    @Command(
+            name = "history",
+            mixinStandardHelpOptions = true,
+            description = "Lists a deployment's last ten files; -o json has their texts.")
     static final class History extends OnOne<List<Version>> {
         @Override
         List<Version> ask(ApiClient client) {
@@ -82,8 +105,11 @@ final class DeploymentCommand {
         }
     }
 
-    @Command(name = "scale", mixinStandardHelpOptions = true,
-            description = "Gives entries of a deployment's file other counts, until the file is deployed again. VMs that are too many are stopped, and keep their disks.")
+    @Command(
+            name = "scale",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Gives entries of a deployment's file other counts, until the file is deployed again. VMs that are too many are stopped, and keep their disks.")
     static final class Scale extends Deploying {
         @Parameters(index = "1..*", arity = "1..*", paramLabel = "ENTRY=COUNT")
         private Map<String, Integer> counts;
@@ -94,9 +120,16 @@ final class DeploymentCommand {
         }
     }
 
-    @Command(name = "rollback", mixinStandardHelpOptions = true, description = "Deploys an earlier file again. VMs that it has not are stopped.")
+    @Command(
+            name = "rollback",
+            mixinStandardHelpOptions = true,
+            description = "Deploys an earlier file again. VMs that it has not are stopped.")
     static final class Rollback extends Deploying {
-        @Parameters(index = "1", arity = "0..1", paramLabel = "REVISION", description = "of 'deployment history' (default: the one before)")
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "REVISION",
+                description = "of 'deployment history' (default: the one before)")
         private Integer revision;
 
         @Override
@@ -105,7 +138,10 @@ final class DeploymentCommand {
         }
     }
 
-    @Command(name = "quota", mixinStandardHelpOptions = true, description = "Shows or sets the most that a deployment may have, also before it is there.")
+    @Command(
+            name = "quota",
+            mixinStandardHelpOptions = true,
+            description = "Shows or sets the most that a deployment may have, also before it is there.")
     static final class Quota extends OnOne<Limits> {
         @Option(names = "--vms", paramLabel = "N", description = "0 for no limit")
         private Integer vms;
@@ -120,13 +156,18 @@ final class DeploymentCommand {
 
         private long mib() {
             if (!memory.matches("0|[1-9][0-9]{0,8}[MGT]iB")) {
-                throw new CliException(CliException.USAGE, "--memory is like 512MiB or 8GiB, or 0, not '" + memory + "'");
+                throw new CliException(
+                        CliException.USAGE, "--memory is like 512MiB or 8GiB, or 0, not '" + memory + "'");
             }
-            return memory.equals("0") ? 0 : Long.parseLong(memory.replaceAll("\\D", "")) << (10 * "MGT".indexOf(memory.charAt(memory.length() - 3)));
+            return memory.equals("0")
+                    ? 0
+                    : Long.parseLong(memory.replaceAll("\\D", ""))
+                            << (10 * "MGT".indexOf(memory.charAt(memory.length() - 3)));
         }
 
         static String words(Limits limits) {
-            return (limits.vms() == 0 ? "any number of" : "at most " + limits.vms()) + " VMs, " + (limits.memoryMib() == 0 ? "any memory" : "at most " + limits.memoryMib() + " MiB");
+            return (limits.vms() == 0 ? "any number of" : "at most " + limits.vms()) + " VMs, "
+                    + (limits.memoryMib() == 0 ? "any memory" : "at most " + limits.memoryMib() + " MiB");
         }
 
         @Override
@@ -135,9 +176,14 @@ final class DeploymentCommand {
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Removes a deployment's VMs, what they wrote, and its history. Volumes stay.")
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = "Removes a deployment's VMs, what they wrote, and its history. Volumes stay.")
     static final class Remove extends OnOne<Named> {
-        @Option(names = {"-f", "--force"}, description = "also VMs that run, or whose host is lost")
+        @Option(
+                names = {"-f", "--force"},
+                description = "also VMs that run, or whose host is lost")
         private boolean force;
 
         @Override

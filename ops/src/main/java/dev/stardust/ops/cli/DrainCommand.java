@@ -7,12 +7,9 @@ import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -25,7 +22,6 @@ import picocli.CommandLine.Parameters;
         description = "Moves the running VMs off a host, which gets no more until 'node ready'.")
 final class DrainCommand extends AskCommand<Drain> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
-    
 
     @Parameters(paramLabel = "HOST")
     private String host;
@@ -43,7 +39,8 @@ final class DrainCommand extends AskCommand<Drain> {
 
     @Override
     Drain ask(ApiClient client) {
-        Drain drain = client.ask(Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : Units.seconds("--deadline", deadline)), host);
+        Drain drain = client.ask(
+                Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : Units.seconds("--deadline", deadline)), host);
         Set<String> told = new HashSet<>();
         List<String> were = drain.vms().stream().map(Leaving::name).toList();
         while (watch && !all(drain, "rests")) {

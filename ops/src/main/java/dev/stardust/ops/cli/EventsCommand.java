@@ -1,23 +1,27 @@
 package dev.stardust.ops.cli;
 
-import java.util.ArrayList;
-import java.util.concurrent.Callable;
-import java.time.temporal.ChronoUnit;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import java.util.Comparator;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.resource.Upkeep.Event;
+import dev.stardust.ops.resource.Upkeep.Events;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.ops.resource.Upkeep;
-import dev.stardust.ops.resource.Upkeep.Events;
-import dev.stardust.ops.resource.Upkeep.Event;
-@Command(name = "events", mixinStandardHelpOptions = true, description = "Shows what has happened in the cluster, and who asked for it.")
+
+@Command(
+        name = "events",
+        mixinStandardHelpOptions = true,
+        description = "Shows what has happened in the cluster, and who asked for it.")
 final class EventsCommand implements Callable<Integer> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -33,10 +37,15 @@ final class EventsCommand implements Callable<Integer> {
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "only those of this VM or host")
     private String name = "";
 
-    @Option(names = {"-f", "--follow"}, description = "go on until Ctrl-C")
+    @Option(
+            names = {"-f", "--follow"},
+            description = "go on until Ctrl-C")
     private boolean follow;
 
-    @Option(names = {"-n", "--tail"}, paramLabel = "N", description = "the last so many (default 50)")
+    @Option(
+            names = {"-n", "--tail"},
+            paramLabel = "N",
+            description = "the last so many (default 50)")
     private int tail = 50;
 
     @Spec
@@ -54,7 +63,9 @@ final class EventsCommand implements Callable<Integer> {
             page = ask(client, page.cursor());
             all.addAll(page.events());
         }
-        page.silent().forEach(host -> System.err.println("the events of " + host + " are missing: it is away, or runs an older Stardust"));
+        page.silent()
+                .forEach(host -> System.err.println(
+                        "the events of " + host + " are missing: it is away, or runs an older Stardust"));
         all.sort(Comparator.comparing(event -> Instant.parse(event.time())));
         print(all.subList(Math.max(0, all.size() - tail), all.size()));
         while (follow && !spec.commandLine().getOut().checkError()) {
@@ -66,18 +77,24 @@ final class EventsCommand implements Callable<Integer> {
     }
 
     private Events ask(ApiClient client, String after) {
-        return client.askWith("name=" + ApiClient.escape(name) + (after == null ? "" : "&after=" + ApiClient.escape(after)), Upkeep.EVENTS, null);
+        return client.askWith(
+                "name=" + ApiClient.escape(name) + (after == null ? "" : "&after=" + ApiClient.escape(after)),
+                Upkeep.EVENTS,
+                null);
     }
 
     private void print(List<Event> events) {
         if (!follow || !events.isEmpty()) {
-            output.print(spec.commandLine().getOut(), events, out -> events.forEach(event -> out.println(Printable.of(line(event)))));
+            output.print(
+                    spec.commandLine().getOut(),
+                    events,
+                    out -> events.forEach(event -> out.println(Printable.of(line(event)))));
         }
     }
 
     private static String line(Event event) {
         String name = event.name().isEmpty() || event.text().contains("/" + event.name()) ? "" : event.name() + " ";
-        return Instant.parse(event.time()).truncatedTo(ChronoUnit.SECONDS) + "  " + event.host() + "  " + event.kind() + " " + name + event.text()
-                + (event.by().isEmpty() ? "" : ", by " + event.by());
+        return Instant.parse(event.time()).truncatedTo(ChronoUnit.SECONDS) + "  " + event.host() + "  " + event.kind()
+                + " " + name + event.text() + (event.by().isEmpty() ? "" : ", by " + event.by());
     }
 }

@@ -42,7 +42,8 @@ public final class Jobs {
 
     /** Asks for a long operation with that query, and waits for its result. */
     static <Q, A> A result(ApiClient client, Operation<Q, A> operation, Q body, String query, String... words) {
-        return ApiClient.read(await(client, client.tree(operation, body, query, words), "", job -> {}), operation.answer());
+        return ApiClient.read(
+                await(client, client.tree(operation, body, query, words), "", job -> {}), operation.answer());
     }
 
     /** The same until {@code enough} says so of the job, if that is before its end. */

@@ -140,7 +140,9 @@ final class LifecycleCommands {
                 throw new CliException(CliException.CONFLICT, "VM " + vm + " does not run");
             }
             // One whose command was killed would be restarted.
-            if (signal.matches(AT_ONCE) && (there.has("restart") || !(there.has("command") && there.path("ready").asBoolean()))) {
+            if (signal.matches(AT_ONCE)
+                    && (there.has("restart")
+                            || !(there.has("command") && there.path("ready").asBoolean()))) {
                 client.ask(Vms.STOP, null, vm);
             } else {
                 client.ask(Guests.SIGNAL, new Guests.Signal(signal), vm);

@@ -148,8 +148,8 @@ public final class Main {
         all.put("bundle", BundleCommand.class);
         all.put("validate", ValidateCommand.class);
         all.put("plan", PlanCommand.class);
- all.put("deploy", DeployCommand.class);
- all.put("deployment", DeploymentCommand.class);
+        all.put("deploy", DeployCommand.class);
+        all.put("deployment", DeploymentCommand.class);
         all.put("run", RunCommand.class);
         all.put("ps", PsCommand.class);
         all.put("inspect", InspectCommand.class);
@@ -170,10 +170,10 @@ public final class Main {
         all.put("rm", LifecycleCommands.Remove.class);
         all.put("migrate", MigrateCommand.class);
         all.put("drain", DrainCommand.class);
- all.put("rebalance", UpkeepCommands.Rebalance.class);
- all.put("explain", UpkeepCommands.Explain.class);
- all.put("events", EventsCommand.class);
- all.put("prune", UpkeepCommands.Prune.class);
+        all.put("rebalance", UpkeepCommands.Rebalance.class);
+        all.put("explain", UpkeepCommands.Explain.class);
+        all.put("events", EventsCommand.class);
+        all.put("prune", UpkeepCommands.Prune.class);
         all.put("generate-completion", AutoComplete.GenerateCompletion.class);
         return all;
     }

@@ -27,8 +27,8 @@ import picocli.CommandLine.Option;
             HostCommands.Ready.class,
             HostCommands.Leave.class,
             HostCommands.Remove.class,
- UpkeepCommands.Label.class
- })
+            UpkeepCommands.Label.class
+        })
 final class NodeCommand {
     @Command(
             name = "start",
@@ -150,7 +150,9 @@ final class NodeCommand {
                         + " host's interface takes if that is less)")
         private Integer mtu;
 
-        @Option(names = "--insecure", description = "make or be in a cluster without TLS although --bind is outside loopback")
+        @Option(
+                names = "--insecure",
+                description = "make or be in a cluster without TLS although --bind is outside loopback")
         private boolean insecure;
 
         @Override

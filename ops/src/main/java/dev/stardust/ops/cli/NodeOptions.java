@@ -1,20 +1,20 @@
 package dev.stardust.ops.cli;
 
-import java.net.InetAddress;
-import java.nio.file.NoSuchFileException;
-import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.cluster.security.Trust;
-import java.net.NetworkInterface;
+import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
 /** Which node to talk to, and with which token: flags, else environment, else the local defaults. */
 final class NodeOptions {
- private static final String HTTPS = "https://";
+    private static final String HTTPS = "https://";
 
     @Option(
             names = "--node",
@@ -42,7 +42,8 @@ final class NodeOptions {
             boolean tls = asked || (Files.exists(authority) && !isHere(address.substring(0, colon)));
             return new ApiClient(address, token(), tls ? Trust.of(authority) : null);
         } catch (NoSuchFileException e) {
-            throw new CliException(CliException.REFUSED, "TLS takes " + authority + ": copy it from a node's data folder");
+            throw new CliException(
+                    CliException.REFUSED, "TLS takes " + authority + ": copy it from a node's data folder");
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot speak TLS to " + address + ": " + e.getMessage());
         }

@@ -1,13 +1,17 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Command;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Deployments.Plan;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
-import java.nio.file.Path;
-import java.io.PrintWriter;
-import dev.stardust.ops.resource.Deployments.Plan;
-@Command(name = "plan", mixinStandardHelpOptions = true, description = "Shows what deploying a file would do, and keeps that for an hour for 'deploy --plan'.")
+
+@Command(
+        name = "plan",
+        mixinStandardHelpOptions = true,
+        description = "Shows what deploying a file would do, and keeps that for an hour for 'deploy --plan'.")
 final class PlanCommand extends AskCommand<Plan> {
     @Mixin
     private FileOptions options;
@@ -17,7 +21,9 @@ final class PlanCommand extends AskCommand<Plan> {
 
     @Override
     Plan ask(ApiClient client) {
-        return ApiClient.read(DeployCommand.upload(client, file, SavedText.read(file), Deployments.KEEP_PLAN, options.query()), Plan.class);
+        return ApiClient.read(
+                DeployCommand.upload(client, file, SavedText.read(file), Deployments.KEEP_PLAN, options.query()),
+                Plan.class);
     }
 
     @Override

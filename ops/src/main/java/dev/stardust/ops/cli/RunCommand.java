@@ -128,8 +128,11 @@ final class RunCommand implements Callable<Integer> {
                     "run a .smolmachine file without a cluster, until Ctrl-C; nothing of it stays (default where no node is known)")
     private boolean alone;
 
-    @Option(names = "--restart", paramLabel = "POLICY",
-            description = "when it starts again by itself: never (default), on-failure[:N], unless-stopped or always. Without --host also on another host when its own dies, from its images")
+    @Option(
+            names = "--restart",
+            paramLabel = "POLICY",
+            description =
+                    "when it starts again by itself: never (default), on-failure[:N], unless-stopped or always. Without --host also on another host when its own dies, from its images")
     private String restart;
 
     @Option(names = "--host", paramLabel = "HOST", description = "the host to run on (default: the scheduler's choice)")
@@ -295,7 +298,7 @@ final class RunCommand implements Callable<Integer> {
         put(vm, "cpu", cpu);
         put(vm, "hypervisor", hypervisor);
         put(vm, "host", host);
- put(vm, "restart", restart);
+        put(vm, "restart", restart);
         List<Map<String, Object>> all = ImageOptions.networks(networks, ofImage.ports(), image);
         if (!all.isEmpty()) {
             vm.put("networks", all);

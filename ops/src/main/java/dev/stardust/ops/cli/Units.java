@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli;
 
+import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.Locale;
 
 /** Figures for people. */
 public final class Units {

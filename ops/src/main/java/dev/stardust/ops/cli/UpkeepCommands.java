@@ -1,20 +1,24 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Command;
+import dev.stardust.ops.resource.Upkeep;
+import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import java.io.PrintWriter;
-import java.util.stream.Stream;
-import java.util.TreeMap;
-import dev.stardust.ops.resource.Upkeep;
+
 /** Commands about what the cluster does by itself. */
 final class UpkeepCommands {
     private UpkeepCommands() {}
 
-    @Command(name = "explain", mixinStandardHelpOptions = true, description = "Tells why a VM is where it is, or why it waits.")
+    @Command(
+            name = "explain",
+            mixinStandardHelpOptions = true,
+            description = "Tells why a VM is where it is, or why it waits.")
     static final class Explain extends AskCommand<Upkeep.Explanation> {
         @Parameters(paramLabel = "VM")
         private String vm;
@@ -36,12 +40,17 @@ final class UpkeepCommands {
         }
     }
 
-    @Command(name = "rebalance", mixinStandardHelpOptions = true, description = "Moves VMs now from full hosts to empty ones, and to where their rules want them.")
+    @Command(
+            name = "rebalance",
+            mixinStandardHelpOptions = true,
+            description = "Moves VMs now from full hosts to empty ones, and to where their rules want them.")
     static final class Rebalance extends AskCommand<Upkeep.Balance> {
         @Option(names = "--dry-run", description = "only show the moves, with their reasons")
         private boolean dryRun;
 
-        @Option(names = {"-f", "--force"}, description = "also VMs behind NAT that have ports or connections, which a move breaks")
+        @Option(
+                names = {"-f", "--force"},
+                description = "also VMs behind NAT that have ports or connections, which a move breaks")
         private boolean force;
 
         @Override
@@ -50,9 +59,15 @@ final class UpkeepCommands {
                 return client.askWith("force=" + force, Upkeep.BALANCE, null);
             }
             Upkeep.Balance made = Jobs.result(client, Upkeep.REBALANCE, null, "force=" + force);
-            List<String> failures = made.moves().stream().map(Upkeep.Shift::failure).filter(Objects::nonNull).toList();
+            List<String> failures = made.moves().stream()
+                    .map(Upkeep.Shift::failure)
+                    .filter(Objects::nonNull)
+                    .toList();
             if (!failures.isEmpty()) {
-                throw new CliException(CliException.REFUSED, (made.moves().size() - failures.size()) + " of " + made.moves().size() + " VMs moved: " + String.join("; ", failures));
+                throw new CliException(
+                        CliException.REFUSED,
+                        (made.moves().size() - failures.size()) + " of "
+                                + made.moves().size() + " VMs moved: " + String.join("; ", failures));
             }
             return made;
         }
@@ -60,7 +75,9 @@ final class UpkeepCommands {
         @Override
         void show(PrintWriter out, Upkeep.Balance balance) {
             TextTable table = new TextTable("NAME", "FROM", "TO", "OWN", "WHY");
-            balance.moves().forEach(move -> table.row(move.name(), move.from(), move.to(), Units.bytes(move.bytes()), move.why()));
+            balance.moves()
+                    .forEach(move ->
+                            table.row(move.name(), move.from(), move.to(), Units.bytes(move.bytes()), move.why()));
             if (balance.moves().isEmpty()) {
                 out.println(balance.staying().isEmpty() ? "the cluster is in balance" : "nothing moves");
             } else {
@@ -70,10 +87,15 @@ final class UpkeepCommands {
         }
     }
 
-    @Command(name = "prune", mixinStandardHelpOptions = true,
-            description = "Gives back now, on all hosts, the space of what was removed. Waits for imports and snapshots that are under way.")
+    @Command(
+            name = "prune",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Gives back now, on all hosts, the space of what was removed. Waits for imports and snapshots that are under way.")
     static final class Prune extends AskCommand<Upkeep.Freed> {
-        @Option(names = "--boots", description = "also that of saved boots, which keep removed images; first starts take longer again")
+        @Option(
+                names = "--boots",
+                description = "also that of saved boots, which keep removed images; first starts take longer again")
         private boolean boots;
 
         @Override
@@ -89,9 +111,16 @@ final class UpkeepCommands {
         }
     }
 
-    @Command(name = "set", mixinStandardHelpOptions = true, description = "Shows the settings of the cluster, or sets one.")
+    @Command(
+            name = "set",
+            mixinStandardHelpOptions = true,
+            description = "Shows the settings of the cluster, or sets one.")
     static final class Settings extends AskCommand<Upkeep.Setting[]> {
-        @Parameters(index = "0", paramLabel = "NAME", arity = "0..1", description = "rebalance, collect (on or off); rebalance-after, collect-after (seconds)")
+        @Parameters(
+                index = "0",
+                paramLabel = "NAME",
+                arity = "0..1",
+                description = "rebalance, collect (on or off); rebalance-after, collect-after (seconds)")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1")
@@ -102,7 +131,9 @@ final class UpkeepCommands {
             if (name != null && value == null) {
                 throw new CliException(CliException.USAGE, name + " needs a value; without a name all are shown");
             }
-            return name == null ? client.ask(Upkeep.SETTINGS, null) : new Upkeep.Setting[] {client.ask(Upkeep.SET, new Upkeep.Value(value), name)};
+            return name == null
+                    ? client.ask(Upkeep.SETTINGS, null)
+                    : new Upkeep.Setting[] {client.ask(Upkeep.SET, new Upkeep.Value(value), name)};
         }
 
         @Override
@@ -113,7 +144,10 @@ final class UpkeepCommands {
         }
     }
 
-    @Command(name = "label", mixinStandardHelpOptions = true, description = "Shows the labels of a host, or changes them.")
+    @Command(
+            name = "label",
+            mixinStandardHelpOptions = true,
+            description = "Shows the labels of a host, or changes them.")
     static final class Label extends AskCommand<Upkeep.Labels> {
         @Parameters(index = "0", paramLabel = "HOST")
         private String host;

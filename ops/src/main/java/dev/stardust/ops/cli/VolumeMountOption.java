@@ -72,9 +72,9 @@ final class VolumeMountOption {
         } else if (part.startsWith(SIZE)) {
             before = volume.put("size", part.substring(SIZE.length()));
         } else if (part.equals("replicated")) {
- before = volume.put("durability", part);
- } else {
- throw wrong("behind the path only ro, rw, replicated and size=2GiB may stand", text);
+            before = volume.put("durability", part);
+        } else {
+            throw wrong("behind the path only ro, rw, replicated and size=2GiB may stand", text);
         }
         if (before != null) {
             throw wrong("'" + part + "' is one too many", text);

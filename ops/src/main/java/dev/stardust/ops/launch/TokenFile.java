@@ -1,23 +1,23 @@
 package dev.stardust.ops.launch;
 
-import dev.stardust.cluster.registry.DurableFiles;
-import java.nio.file.StandardOpenOption;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.DurableFiles;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /** The API token: made at the first start, readable by the node's user alone. */
 public final class TokenFile {
     /** Beside it, the certificate of a cluster that speaks TLS. */
- public static final String AUTHORITY = "authority.pem";
+    public static final String AUTHORITY = "authority.pem";
 
- private static final int TOKEN_BYTES = 24;
+    private static final int TOKEN_BYTES = 24;
 
     private TokenFile() {}
 
@@ -49,7 +49,7 @@ public final class TokenFile {
         Path beside = Files.createTempFile(
                 Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());
         Files.writeString(beside, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
- Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
- DurableFiles.syncFolder(beside.getParent());
+        Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.syncFolder(beside.getParent());
     }
 }

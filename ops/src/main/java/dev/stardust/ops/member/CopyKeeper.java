@@ -1,9 +1,9 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.vm.catalog.Catalog;
@@ -13,7 +13,6 @@ import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.cluster.membership.HostAddress;
@@ -18,6 +17,7 @@ import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,7 +50,12 @@ public record Departures(Member member) {
 
         /** But for the volumes that any host can make again. */
         Held withoutCopies(Picture picture) {
-            return new Held(vms, volumes.stream().filter(volume -> picture.find(Kind.REPLICAS, volume).isEmpty()).toList());
+            return new Held(
+                    vms,
+                    volumes.stream()
+                            .filter(volume ->
+                                    picture.find(Kind.REPLICAS, volume).isEmpty())
+                            .toList());
         }
 
         void requireNone(String host, String remedy) {
@@ -225,8 +230,11 @@ public record Departures(Member member) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
         picture.find(Kind.HOSTS, host)
                 .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));
-        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.RECLAIMS).forEach(kind -> ops.add(kind.delete(host)));
-        picture.all(Kind.LEFT_BEHIND).keySet().stream().filter(name -> name.startsWith(host + "/")).forEach(name -> ops.add(Kind.LEFT_BEHIND.delete(name)));
+        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.RECLAIMS)
+                .forEach(kind -> ops.add(kind.delete(host)));
+        picture.all(Kind.LEFT_BEHIND).keySet().stream()
+                .filter(name -> name.startsWith(host + "/"))
+                .forEach(name -> ops.add(Kind.LEFT_BEHIND.delete(name)));
         picture.all(Kind.HOST_NAMES).forEach((name, holder) -> {
             if (holder.equals(host)) {
                 ops.add(Kind.HOST_NAMES.delete(name));

@@ -1,13 +1,13 @@
 package dev.stardust.ops.member;
 
-import java.nio.charset.StandardCharsets;
-import java.util.UUID;
 import dev.stardust.chunk.file.SealedJson;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.UUID;
 
 /**
  * Who a node is, in {@code id.json}: made once, kept for ever.
@@ -23,11 +23,11 @@ public record Identity(String hostId, String cluster, String peerId, long genera
     static final int VERSION = 1;
 
     /** One of a cluster that was never recovered. */
- public Identity(String hostId, String cluster, String peerId) {
- this(hostId, cluster, peerId, 0);
- }
+    public Identity(String hostId, String cluster, String peerId) {
+        this(hostId, cluster, peerId, 0);
+    }
 
-public static Identity loadOrCreate(Path data, String name) throws IOException {
+    public static Identity loadOrCreate(Path data, String name) throws IOException {
         Path file = data.resolve("id.json");
         if (Files.exists(file)) {
             return SealedJson.read(file, KIND, VERSION, Identity.class);
@@ -54,7 +54,9 @@ public static Identity loadOrCreate(Path data, String name) throws IOException {
 
     /** What Raft knows its registry by: peers of another generation are strangers. */
     public UUID group() {
-        return generation == 0 ? UUID.fromString(cluster) : UUID.nameUUIDFromBytes((cluster + "/" + generation).getBytes(StandardCharsets.UTF_8));
+        return generation == 0
+                ? UUID.fromString(cluster)
+                : UUID.nameUUIDFromBytes((cluster + "/" + generation).getBytes(StandardCharsets.UTF_8));
     }
 
     /** Where that is kept. */

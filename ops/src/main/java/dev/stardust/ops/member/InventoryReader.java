@@ -1,11 +1,11 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.MachineInfo;
@@ -39,17 +39,21 @@ final class InventoryReader {
 
     private static CompletionStage<List<Inventory.Step>> once(
             String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
-        CompletionStage<Picture> known = catalog.current().thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
-                ? CompletableFuture.completedStage(picture)
-                : host.records()
-                        .thenCompose(records -> catalog.change("reclaiming VMs", now -> Inventory.reclaim(hostId, records, now)))
-                        .thenCompose(done -> catalog.current()));
-        return known.thenCombine(host.records(), Read::new).thenCompose(read -> machines(workers)
-                .thenApply(machines -> {
+        CompletionStage<Picture> known = catalog.current()
+                .thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
+                        ? CompletableFuture.completedStage(picture)
+                        : host.records()
+                                .thenCompose(records -> catalog.change(
+                                        "reclaiming VMs", now -> Inventory.reclaim(hostId, records, now)))
+                                .thenCompose(done -> catalog.current()));
+        return known.thenCombine(host.records(), Read::new)
+                .thenCompose(read -> machines(workers).thenApply(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
                     return Inventory.plan(
-                            hostId, read.records(), machines, read.picture().placements(), specs, vm -> read.picture().find(Kind.LEFT_BEHIND, hostId + "/" + vm).isPresent());
+                            hostId, read.records(), machines, read.picture().placements(), specs, vm -> read.picture()
+                                    .find(Kind.LEFT_BEHIND, hostId + "/" + vm)
+                                    .isPresent());
                 }));
     }
 

@@ -1,21 +1,22 @@
 package dev.stardust.ops.member;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.time.Duration;
-import java.util.ArrayDeque;
-import dev.stardust.scheduler.host.Caretaker;
-import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.scheduler.collect.Collector;
-import java.util.Deque;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.scheduler.host.Fence;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.scheduler.collect.Collector;
 import dev.stardust.scheduler.collect.HostCollection;
+import dev.stardust.scheduler.host.Caretaker;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.vm.worker.Workers;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
 /** The parts of a node by which the cluster looks after itself. */
 public final class Keepers implements AutoCloseable {
     private final EventLog events;

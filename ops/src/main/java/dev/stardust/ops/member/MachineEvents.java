@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.disk.Outbox;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -9,6 +8,7 @@ import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.disk.MissedExtents;
+import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.worker.DeviceFault;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.WorkersListener;
@@ -24,7 +24,7 @@ final class MachineEvents implements WorkersListener {
     private final SharedDisks shared;
     private final DiskArrivals arrivals;
     private final FirstReads firstReads;
- private volatile Runnable outbox = () -> {};
+    private volatile Runnable outbox = () -> {};
 
     /** Tells those of what readers of disks miss. */
     MachineEvents(SharedDisks shared, DiskArrivals arrivals, FirstReads firstReads) {
@@ -34,10 +34,10 @@ final class MachineEvents implements WorkersListener {
     }
 
     void onOutbox(Runnable look) {
- outbox = look;
- }
+        outbox = look;
+    }
 
-void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMigrations) {
+    void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMigrations) {
         host = newHost;
         migrations = newMigrations;
     }
@@ -77,8 +77,8 @@ void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMig
             MissedExtents.pass(body, arrivals::want);
             MissedExtents.pass(body, firstReads::read);
         } else if (name.equals(Outbox.EVENT)) {
- outbox.run();
- } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {
+            outbox.run();
+        } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {
             to.tell(new Migrations.GuestPaused(body.path("vm").asText()));
         }
     }

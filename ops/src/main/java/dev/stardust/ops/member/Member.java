@@ -1,10 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.security.Credentials;
-import java.util.stream.Stream;
-import dev.stardust.scheduler.host.CatalogCare;
-import dev.stardust.scheduler.host.Fence;
-import dev.stardust.vm.actor.Replicas;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -23,10 +18,10 @@ import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.LeaseListener;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingView;
+import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -39,6 +34,8 @@ import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Scheduler;
+import dev.stardust.scheduler.host.CatalogCare;
+import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.ChunkBaseSaver;
 import dev.stardust.vm.actor.Consoles;
@@ -50,6 +47,7 @@ import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
 import dev.stardust.vm.actor.VmDisks;
@@ -87,6 +85,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -103,7 +102,7 @@ public final class Member implements AutoCloseable {
     private static final long LEAVE_LIMIT_MS = 3_000;
 
     /** What the leader waits beyond that, for clocks that differ in rate. */
- public static final long LEASE_MARGIN_MS = 500;
+    public static final long LEASE_MARGIN_MS = 500;
 
     /** So long a guest must have waited for nothing of its disk before the rest of it comes. */
     private static final long QUIET_MS = 10_000;
@@ -141,8 +140,8 @@ public final class Member implements AutoCloseable {
     private Consoles consoles;
     private GuestWork guests;
     private Keepers keepers;
- private Credentials credentials;
- private volatile long leaseUntilNs;
+    private Credentials credentials;
+    private volatile long leaseUntilNs;
     private ClusterNode<NodeGuardian.Command> node;
 
     private Member(
@@ -165,12 +164,20 @@ public final class Member implements AutoCloseable {
 
     /** Starts all parts around a registry that runs; blocks until the host is alive in the cluster. */
     public static Member start(
-            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain) throws IOException, InterruptedException {
+            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain)
+            throws IOException, InterruptedException {
         return start(settings, identity, registry, launcher, workerMain, null);
     }
 
     /** The same, all of whose planes are encrypted; none for null. */
-    public static Member start(Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain, Credentials credentials) throws IOException, InterruptedException {
+    public static Member start(
+            Settings settings,
+            Identity identity,
+            RaftRegistry registry,
+            WorkerLauncher launcher,
+            Class<?> workerMain,
+            Credentials credentials)
+            throws IOException, InterruptedException {
         Member member = new Member(settings, identity, registry, launcher, workerMain);
         member.credentials = credentials;
         member.opened.push(registry);
@@ -190,8 +197,9 @@ public final class Member implements AutoCloseable {
         CompletableFuture<Hypervisors> found = CompletableFuture.supplyAsync(() -> findHypervisors(probes), blocking);
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
         AeronDriver driver = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes));
-        StreamTransport transport =
-                opening(StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort())).sealing(credentials != null);
+        StreamTransport transport = opening(
+                        StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()))
+                .sealing(credentials != null);
         store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(temporary(settings));
         catalog.holdBy(store);
@@ -226,9 +234,11 @@ public final class Member implements AutoCloseable {
         vmHost = new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking);
         saver = new ChunkBaseSaver(data, chunks, vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
-        Replicas replicas = opening(new Replicas(identity.hostId(), catalog, chunks, vmHost, saver, temporary(settings)));
+        Replicas replicas =
+                opening(new Replicas(identity.hostId(), catalog, chunks, vmHost, saver, temporary(settings)));
         machineEvents.onOutbox(replicas::look);
-        keepers = new Keepers(identity.hostId(), data, catalog, workers, HostSystem.IS_LINUX && launcher.startsProcesses());
+        keepers = new Keepers(
+                identity.hostId(), data, catalog, workers, HostSystem.IS_LINUX && launcher.startsProcesses());
         vmHost.lookedAfterBy(new CatalogCare(identity.hostId(), catalog, keepers.fence(), keepers.events()), replicas);
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
@@ -239,10 +249,11 @@ public final class Member implements AutoCloseable {
                 () -> directory.seedNodes(identity.hostId(), self),
                 NodeWireTypes.all(),
                 directory,
-                () -> NodeGuardian.create(this), credentials));
+                () -> NodeGuardian.create(this),
+                credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), catalog, chunks, (long) settings.copyMibs() << 20));
- opening(keepers).begin(this);
+        opening(keepers).begin(this);
     }
 
     /** Takes a second where there is a KVM, during which the other parts start. */
@@ -289,7 +300,13 @@ public final class Member implements AutoCloseable {
                         identity.cluster(),
                         System.getProperty("java.class.path"),
                         workerMain.getName(),
-                        Stream.concat(Installation.archiveOptions(Installation.Jvm.WORKER).stream(), credentials == null ? Stream.empty() : WorkerSettings.SEALING_JAVA_OPTIONS.stream()).toList()).confined(settings.confine());
+                        Stream.concat(
+                                        Installation.archiveOptions(Installation.Jvm.WORKER).stream(),
+                                        credentials == null
+                                                ? Stream.empty()
+                                                : WorkerSettings.SEALING_JAVA_OPTIONS.stream())
+                                .toList())
+                .confined(settings.confine());
     }
 
     private HostNetwork network(HostAddress self) throws IOException {
@@ -320,34 +337,37 @@ public final class Member implements AutoCloseable {
                 Runtime.getRuntime().availableProcessors(),
                 hypervisors.usable(),
                 hypervisors.kvm().linux(),
-                WireVersion.CURRENT, true, HostEntry.LEVEL);
+                WireVersion.CURRENT,
+                true,
+                HostEntry.LEVEL);
         String bootId = UUID.randomUUID().toString();
- leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
+        leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
         List<Op> enter = List.of(
                 Kind.HOSTS.put(identity.hostId(), entry),
                 Kind.STOPPED.delete(identity.hostId()),
- Kind.FENCED.put(identity.hostId(), false),
+                Kind.FENCED.put(identity.hostId(), false),
                 Kind.COPIES.put(
                         identity.hostId(),
                         catalog.now().find(Kind.COPIES, identity.hostId()).orElse(CopyKeeper.NONE)),
                 new Op.LeaseRenew(LeaseKeeper.leaseOf(identity.hostId()), LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(identity.hostId()), bootId, LeaseKeeper.leaseOf(identity.hostId())));
-        await("entering the host into the registry", new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
-        lease = LeaseKeeper.start(
-                registry, identity.hostId(), bootId, LEASE_TTL_MS, Fence::nowNs, new LeaseListener() {
-                    @Override
-                    public void confirmedUntil(long untilNs) {
-                        leaseUntilNs = untilNs;
- if (keepers.fence() != null) {
- keepers.fence().confirmedUntil(untilNs);
- }
-                    }
+        await(
+                "entering the host into the registry",
+                new HostNames(catalog).take(settings.name(), identity.hostId(), enter));
+        lease = LeaseKeeper.start(registry, identity.hostId(), bootId, LEASE_TTL_MS, Fence::nowNs, new LeaseListener() {
+            @Override
+            public void confirmedUntil(long untilNs) {
+                leaseUntilNs = untilNs;
+                if (keepers.fence() != null) {
+                    keepers.fence().confirmedUntil(untilNs);
+                }
+            }
 
-                    @Override
-                    public void lost() {
-                        LOG.warn("this host was taken for dead; those of its VMs run on that no other host may start");
-                    }
-                });
+            @Override
+            public void lost() {
+                LOG.warn("this host was taken for dead; those of its VMs run on that no other host may start");
+            }
+        });
         opened.push(this::tellStopped);
         await("joining the ring", joinRing());
     }
@@ -357,10 +377,10 @@ public final class Member implements AutoCloseable {
     }
 
     public boolean speaksTls() {
- return credentials != null;
- }
+        return credentials != null;
+    }
 
-/** Whether no majority has renewed its lease in time. */
+    /** Whether no majority has renewed its lease in time. */
     public boolean isCutOff() {
         return Fence.nowNs() - leaseUntilNs > 0;
     }
@@ -441,10 +461,10 @@ public final class Member implements AutoCloseable {
     }
 
     public Keepers keepers() {
- return keepers;
- }
+        return keepers;
+    }
 
-MachineEvents machineEvents() {
+    MachineEvents machineEvents() {
         return machineEvents;
     }
 
@@ -503,12 +523,14 @@ MachineEvents machineEvents() {
 
     Behavior<Migrations.Command> migrationsBehavior(ActorRef<HostActor.Command> host) {
         HostDriver driver = new HostDriver(
-                identity.hostId(),
-                settings.data(),
-                address().host() + ":" + address().aeronPort(),
-                vmHost,
-                workers, host).sealing(credentials != null);
- return Migrations.create(
+                        identity.hostId(),
+                        settings.data(),
+                        address().host() + ":" + address().aeronPort(),
+                        vmHost,
+                        workers,
+                        host)
+                .sealing(credentials != null);
+        return Migrations.create(
                 identity.hostId(),
                 registry,
                 driver,
@@ -538,7 +560,7 @@ MachineEvents machineEvents() {
                 opened.pop().close();
             } catch (Exception e) {
                 LOG.warn("closing a part of the node", e);
- }
- }
+            }
+        }
     }
 }

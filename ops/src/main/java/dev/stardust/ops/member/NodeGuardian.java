@@ -1,10 +1,10 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.event.EventDesk;
-import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.chunk.ring.ChunkShards;
+import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.scheduler.actor.Scheduler;
+import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -26,8 +26,8 @@ final class NodeGuardian {
             ActorRef<HostActor.Command> host = context.spawn(member.hostBehavior(), HostActor.NAME);
             ActorRef<Migrations.Command> migrations = context.spawn(member.migrationsBehavior(host), Migrations.NAME);
             context.spawn(member.schedulerBehavior(), Scheduler.NAME);
- context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
- context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
+            context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
+            context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             member.machineEvents().to(host, migrations);
             member.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {

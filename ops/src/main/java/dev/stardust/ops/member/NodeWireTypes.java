@@ -1,8 +1,7 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.event.EventDesk;
-import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.chunk.ring.ChunkMessages;
+import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
@@ -12,6 +11,7 @@ import dev.stardust.scheduler.actor.Move;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.actor.SchedulerV1;
+import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.ConsolePart;
 import dev.stardust.vm.actor.CopyPart;

@@ -63,8 +63,9 @@ public record Settings(
         boolean fastBoot,
         boolean trustedOnly,
         long lazyFromBytes,
-        int copyMibs, boolean insecure) {
- private static final Set<String> FLAGS = Set.of(
+        int copyMibs,
+        boolean insecure) {
+    private static final Set<String> FLAGS = Set.of(
             "--data",
             "--name",
             "--bind",
@@ -172,7 +173,8 @@ public record Settings(
                 onOrOff("--fast-boot", value(flags, environment, file, "--fast-boot", "on")),
                 onOrOff("--trusted-only", value(flags, environment, file, "--trusted-only", "off")),
                 lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")),
-                number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")), insecure);
+                number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")),
+                insecure);
     }
 
     /** What {@code node.yaml} may set: all but where it lies. */
@@ -262,7 +264,10 @@ public record Settings(
 
     private static void requireAddress(String bind, boolean insecure) {
         if (!insecure && address(bind).isAnyLocalAddress()) {
-            throw new ClusterException(ErrorCode.REFUSED, "--bind " + bind + " is no address that a certificate can name: give one of this machine's, or add --insecure if that network is yours alone");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "--bind " + bind
+                            + " is no address that a certificate can name: give one of this machine's, or add --insecure if that network is yours alone");
         }
     }
 

@@ -1,32 +1,33 @@
 package dev.stardust.ops.node;
 
+import com.fasterxml.jackson.core.type.TypeReference;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Api;
-import java.util.ArrayList;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
-import java.time.temporal.ChronoUnit;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Clusters;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.zip.GZIPInputStream;
-import java.util.zip.GZIPOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.time.Instant;
-import dev.stardust.vm.catalog.Kind;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import dev.stardust.cluster.registry.Op;
-import java.io.OutputStream;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.RegistryState;
 import java.util.Set;
-import java.util.stream.Stream;
 import java.util.TreeMap;
-import dev.stardust.cluster.registry.Txn;
-import java.io.UncheckedIOException;
-import com.fasterxml.jackson.core.type.TypeReference;
+import java.util.stream.Stream;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+
 /** What a registry has that lives by no lease: all that a backup keeps. */
 record Entries(Map<String, String> values, long revision) {
     /** Far more than a node's heap holds as a registry. */
@@ -39,13 +40,18 @@ record Entries(Map<String, String> values, long revision) {
 
     static Entries of(RegistryState state) {
         Map<String, String> values = new TreeMap<>();
-        state.under("").stream().filter(entry -> entry.lease().isEmpty()).forEach(entry -> values.put(entry.key(), entry.value()));
+        state.under("").stream()
+                .filter(entry -> entry.lease().isEmpty())
+                .forEach(entry -> values.put(entry.key(), entry.value()));
         return new Entries(values, state.revision());
     }
 
     static Entries of(Clusters.Backup backup) {
-        try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(Objects.requireNonNullElse(backup.entries(), new byte[0])))) {
-            return new Entries(Api.JSON.readValue(in.readNBytes(MOST_BYTES), new TypeReference<TreeMap<String, String>>() {}), backup.revision());
+        try (InputStream in = new GZIPInputStream(
+                new ByteArrayInputStream(Objects.requireNonNullElse(backup.entries(), new byte[0])))) {
+            return new Entries(
+                    Api.JSON.readValue(in.readNBytes(MOST_BYTES), new TypeReference<TreeMap<String, String>>() {}),
+                    backup.revision());
         } catch (IOException e) {
             throw new ClusterException(ErrorCode.REFUSED, "the backup is damaged: " + e.getMessage());
         }
@@ -58,13 +64,15 @@ record Entries(Map<String, String> values, long revision) {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return new Clusters.Backup(cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
+        return new Clusters.Backup(
+                cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
     Picture picture() {
         RegistryState state = RegistryState.EMPTY;
         for (List<Op> part : parts(values)) {
-            state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part)).state();
+            state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part))
+                    .state();
         }
         return Picture.of(state);
     }
@@ -77,9 +85,19 @@ record Entries(Map<String, String> values, long revision) {
      */
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
         Map<String, String> next = new TreeMap<>(values);
-        next.keySet().removeIf(key -> old && Stream.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.REPLICAS, Kind.MIGRATIONS).anyMatch(kind -> key.startsWith(kind.key(""))));
+        next.keySet()
+                .removeIf(key -> old
+                        && Stream.of(
+                                        Kind.FENCED,
+                                        Kind.GUARDS,
+                                        Kind.LEFT_BEHIND,
+                                        Kind.BOOTS,
+                                        Kind.REPLICAS,
+                                        Kind.MIGRATIONS)
+                                .anyMatch(kind -> key.startsWith(kind.key(""))));
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
-        Stream.concat(hosts.stream(), picture().hosts().keySet().stream()).forEach(host -> next.put(Kind.RECLAIMS.key(host), ""));
+        Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
+                .forEach(host -> next.put(Kind.RECLAIMS.key(host), ""));
         return parts(next);
     }
 
@@ -103,10 +121,18 @@ record Entries(Map<String, String> values, long revision) {
         return new Clusters.Recovery(
                 from,
                 hosts.stream().map(picture::hostName).toList(),
-                picture.hosts().keySet().stream().filter(host -> !hosts.contains(host)).map(picture::hostName).toList(),
-                picture.placements().keySet().stream().filter(vm -> !hosts.contains(picture.placements().get(vm).host())).toList(),
+                picture.hosts().keySet().stream()
+                        .filter(host -> !hosts.contains(host))
+                        .map(picture::hostName)
+                        .toList(),
+                picture.placements().keySet().stream()
+                        .filter(vm ->
+                                !hosts.contains(picture.placements().get(vm).host()))
+                        .toList(),
                 picture.volumes().keySet().stream()
-                        .filter(volume -> !hosts.contains(picture.volumes().get(volume).host()) && picture.find(Kind.REPLICAS, volume).isEmpty())
+                        .filter(volume ->
+                                !hosts.contains(picture.volumes().get(volume).host())
+                                        && picture.find(Kind.REPLICAS, volume).isEmpty())
                         .toList());
     }
 }

@@ -1,21 +1,22 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.security.Credentials;
-import dev.stardust.ops.api.Door;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.nio.file.Files;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.Credentials;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.api.Door;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.member.Settings;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import dev.stardust.hypervisor.libc.OwnerOnly;
-import java.nio.file.Path;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.launch.TokenFile;
 import javax.net.ssl.SSLContext;
+
 /** A node's secrets: the API token, and the authority once its cluster speaks TLS. */
 final class NodeKeys implements Door {
     private static final String KEY_FILE = "authority.key";
@@ -35,7 +36,8 @@ final class NodeKeys implements Door {
             try {
                 use(Authority.parse(Files.readString(file)));
             } catch (IOException e) {
-                throw new ClusterException(ErrorCode.REFUSED, file + ": " + e.getMessage() + "; copy it from another node");
+                throw new ClusterException(
+                        ErrorCode.REFUSED, file + ": " + e.getMessage() + "; copy it from another node");
             }
         }
     }
@@ -46,7 +48,8 @@ final class NodeKeys implements Door {
 
     /** From now on it speaks TLS. */
     void adopt(Authority authority) throws IOException {
-        for (Path folder : List.of(settings.data(), settings.tokenFile().toAbsolutePath().getParent())) {
+        for (Path folder :
+                List.of(settings.data(), settings.tokenFile().toAbsolutePath().getParent())) {
             TokenFile.replace(folder.resolve(TokenFile.AUTHORITY), authority.publicText());
         }
         TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
@@ -69,7 +72,9 @@ final class NodeKeys implements Door {
     /** Fails with REFUSED if it has none. */
     Authority authority() {
         if (credentials == null) {
-            throw new ClusterException(ErrorCode.REFUSED, "this cluster speaks plain text, and nodes join it with its token file: 'stardust cluster secure' changes that");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this cluster speaks plain text, and nodes join it with its token file: 'stardust cluster secure' changes that");
         }
         return credentials.authority();
     }
@@ -77,8 +82,11 @@ final class NodeKeys implements Door {
     /** Refuses a cluster in plain text where others could get into it. */
     void requireSafe() {
         if (credentials == null && settings.needsTls()) {
-            throw new ClusterException(ErrorCode.REFUSED, "--bind " + settings.bind() + " is reachable from outside and the cluster speaks no TLS: join with a --token,"
-                    + " or start the node with --insecure if that network is yours alone; 'stardust cluster secure' switches TLS on");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "--bind " + settings.bind()
+                            + " is reachable from outside and the cluster speaks no TLS: join with a --token,"
+                            + " or start the node with --insecure if that network is yours alone; 'stardust cluster secure' switches TLS on");
         }
     }
 

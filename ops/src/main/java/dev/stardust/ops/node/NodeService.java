@@ -1,40 +1,30 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.security.Authority;
-import dev.stardust.ops.resource.Clusters;
-import java.util.concurrent.CompletionException;
-import dev.stardust.cluster.protocol.Daemons;
-import dev.stardust.ops.api.Door;
-import java.time.Instant;
-import java.util.List;
-import dev.stardust.ops.resource.Named;
-import java.util.Optional;
-import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.ops.api.Door;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
-import dev.stardust.ops.resource.Nodes.Newcomer;
 import dev.stardust.ops.resource.Nodes.Self;
 import dev.stardust.ops.routes.MemberRoutes;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
 import java.util.Locale;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A node: standby until it makes or joins a cluster, then a member until it leaves.
@@ -58,22 +48,35 @@ final class NodeService implements AutoCloseable {
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
-                .on(Clusters.TOKEN, call -> CompletableFuture.completedStage(securing.token(call.body().seconds())))
-                .on(Clusters.ENROL, call -> CompletableFuture.completedStage(securing.enrol(call.body().token())))
+                .on(
+                        Clusters.TOKEN,
+                        call -> CompletableFuture.completedStage(
+                                securing.token(call.body().seconds())))
+                .on(
+                        Clusters.ENROL,
+                        call -> CompletableFuture.completedStage(
+                                securing.enrol(call.body().token())))
                 .on(Clusters.SECURE, call -> later(securing::secure))
-                .on(Clusters.ADOPT, call -> later(() -> {
-                    requireCluster();
-                    securing.adopt(call.body().authority());
-                    return self;
-                }))
-                .on(Clusters.STANDING, call -> CompletableFuture.completedStage(recoveries.standing(call.all("host").stream().findFirst().orElse(""))))
+                .on(
+                        Clusters.ADOPT,
+                        call -> later(() -> {
+                            requireCluster();
+                            securing.adopt(call.body().authority());
+                            return self;
+                        }))
+                .on(
+                        Clusters.STANDING,
+                        call -> CompletableFuture.completedStage(recoveries.standing(
+                                call.all("host").stream().findFirst().orElse(""))))
                 .on(Clusters.BACKUP, call -> later(recoveries::backup))
                 .on(Clusters.RECOVER, call -> later(() -> recoveries.recover(call.body(), true)))
-                .on(Clusters.REJOIN, call -> later(() -> {
-                    requireCluster();
-                    recoveries.expect(call.body().member());
-                    return self;
-                }));
+                .on(
+                        Clusters.REJOIN,
+                        call -> later(() -> {
+                            requireCluster();
+                            recoveries.expect(call.body().member());
+                            return self;
+                        }));
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, seat::now);
     }
@@ -108,7 +111,13 @@ final class NodeService implements AutoCloseable {
         Identity identity = seat.identity();
         Member now = seat.now().orElse(null);
         String state = now != null ? "member" : starting || !identity.cluster().isEmpty() ? "starting" : "standby";
-        return new Self(identity.hostId(), settings.name(), state, identity.cluster(), settings.bind() + ":" + settings.portBase(), ProcessHandle.current().pid(),
+        return new Self(
+                identity.hostId(),
+                settings.name(),
+                state,
+                identity.cluster(),
+                settings.bind() + ":" + settings.portBase(),
+                ProcessHandle.current().pid(),
                 now == null ? null : describe(now.hypervisors()));
     }
 
@@ -153,9 +162,14 @@ final class NodeService implements AutoCloseable {
     private String enter(Sponsor sponsor) throws IOException, InterruptedException {
         Nodes.Cluster cluster = sponsor.cluster();
         if (Boolean.TRUE.equals(cluster.tls()) && keys.credentials() == null) {
-            throw new ClusterException(ErrorCode.REFUSED, "that cluster speaks TLS: join with a --token of 'stardust cluster token'");
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "that cluster speaks TLS: join with a --token of 'stardust cluster token'");
         }
-        seat.join(seat.identity().inCluster(cluster.uuid(), seat.identity().hostId()).inGeneration(sponsor.generation()), sponsor);
+        seat.join(
+                seat.identity()
+                        .inCluster(cluster.uuid(), seat.identity().hostId())
+                        .inGeneration(sponsor.generation()),
+                sponsor);
         return cluster.uuid();
     }
 
@@ -178,7 +192,8 @@ final class NodeService implements AutoCloseable {
         if (!seat.identity().cluster().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "node " + settings.name() + " belongs to cluster " + seat.identity().cluster()
+                    "node " + settings.name() + " belongs to cluster "
+                            + seat.identity().cluster()
                             + " already: it cannot make or join another with this data folder; --node names the node that is to");
         }
     }
@@ -196,17 +211,19 @@ final class NodeService implements AutoCloseable {
 
     private static <T> CompletionStage<T> later(Work<T> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
-        Daemons.named("cluster-change").newThread(() -> {
-            try {
-                done.complete(work.run());
-            } catch (IOException | RuntimeException | Error e) {
-                // Also of a class that is missing: whoever asked would wait for ever.
-                done.completeExceptionally(e);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                done.completeExceptionally(e);
-            }
-        }).start();
+        Daemons.named("cluster-change")
+                .newThread(() -> {
+                    try {
+                        done.complete(work.run());
+                    } catch (IOException | RuntimeException | Error e) {
+                        // Also of a class that is missing: whoever asked would wait for ever.
+                        done.completeExceptionally(e);
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                        done.completeExceptionally(e);
+                    }
+                })
+                .start();
         return done;
     }
 

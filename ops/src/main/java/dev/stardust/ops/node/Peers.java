@@ -1,16 +1,17 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.resource.Clusters;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.Daemons;
-import java.util.function.Function;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.vm.catalog.Picture;
-import java.util.concurrent.TimeUnit;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
 /** The other nodes of a cluster by HTTP, which works also where registry and actors do not. Calls block. */
 record Peers(Seat seat, NodeKeys keys) {
     private static final long ANSWER_S = 6;
@@ -21,7 +22,9 @@ record Peers(Seat seat, NodeKeys keys) {
     /** Addresses of the other hosts' APIs, by their ids. */
     Map<String, String> others(Picture picture) {
         Map<String, String> all = new TreeMap<>();
-        picture.hosts().forEach((id, host) -> all.put(id, host.address().host() + ":" + host.address().httpPort()));
+        picture.hosts()
+                .forEach((id, host) ->
+                        all.put(id, host.address().host() + ":" + host.address().httpPort()));
         all.remove(seat.identity().hostId());
         return all;
     }
@@ -36,14 +39,20 @@ record Peers(Seat seat, NodeKeys keys) {
         Identity self = seat.identity();
         List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
                 .map(host -> CompletableFuture.supplyAsync(
-                                () -> new Peer(host.getKey(), host.getValue(), clients.apply(host.getValue()).askWith("host=" + self.hostId(), Clusters.STANDING, null)),
+                                () -> new Peer(
+                                        host.getKey(),
+                                        host.getValue(),
+                                        clients.apply(host.getValue())
+                                                .askWith("host=" + self.hostId(), Clusters.STANDING, null)),
                                 task -> Daemons.named("peer").newThread(task).start())
                         .completeOnTimeout(null, ANSWER_S, TimeUnit.SECONDS)
                         .exceptionally(silent -> null))
                 .toList();
         return asked.stream()
                 .map(CompletableFuture::join)
-                .filter(peer -> peer != null && peer.host().equals(peer.standing().host()) && self.cluster().equals(peer.standing().cluster()))
+                .filter(peer -> peer != null
+                        && peer.host().equals(peer.standing().host())
+                        && self.cluster().equals(peer.standing().cluster()))
                 .toList();
     }
 }

@@ -1,32 +1,33 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Clusters;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.ops.member.FileWork;
-import java.nio.file.Files;
-import java.io.IOException;
 import dev.stardust.ops.member.Identity;
-import java.time.Instant;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Nodes;
-import dev.stardust.cluster.registry.Op;
-import java.nio.file.Path;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.RegistryState;
-import java.util.concurrent.ScheduledExecutorService;
-import dev.stardust.chunk.file.SealedJson;
-import java.util.Set;
-import dev.stardust.ops.member.Settings;
-import java.util.concurrent.TimeUnit;
-import java.util.TreeSet;
+
 /** Makes a new registry when the majority of the old one is lost, and has a node follow one that another has made. Calls block. */
 final class Recoveries implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Recoveries.class);
@@ -67,7 +68,12 @@ final class Recoveries implements AutoCloseable {
                     return null;
                 }
             }
-            if (member == null && announced != null && follow(announced, keys.client(announced).askWith("host=" + seat.identity().hostId(), Clusters.STANDING, null))) {
+            if (member == null
+                    && announced != null
+                    && follow(
+                            announced,
+                            keys.client(announced)
+                                    .askWith("host=" + seat.identity().hostId(), Clusters.STANDING, null))) {
                 return null;
             }
             if (announced == null) {
@@ -81,10 +87,15 @@ final class Recoveries implements AutoCloseable {
 
     private boolean follow(String address, Clusters.Standing standing) throws IOException, InterruptedException {
         if (standing.removed() && seat.now().isEmpty()) {
-            seat.left().completeExceptionally(new ClusterException(ErrorCode.REFUSED, "this host was removed by 'node rm': start it with an empty data folder"));
+            seat.left()
+                    .completeExceptionally(new ClusterException(
+                            ErrorCode.REFUSED,
+                            "this host was removed by 'node rm': start it with an empty data folder"));
             return true;
         }
-        if (standing.removed() || !standing.member() || standing.generation() <= seat.identity().generation()) {
+        if (standing.removed()
+                || !standing.member()
+                || standing.generation() <= seat.identity().generation()) {
             return false;
         }
         LOG.warn("the cluster was recovered: this node joins its new registry at {}", address);
@@ -96,22 +107,33 @@ final class Recoveries implements AutoCloseable {
     /** Another node makes a new registry. */
     void expect(String member) throws IOException {
         announced = member;
-        CompletableFuture.delayedExecutor(JOINED_WITHIN_NS, TimeUnit.NANOSECONDS).execute(() -> announced = null);
+        CompletableFuture.delayedExecutor(JOINED_WITHIN_NS, TimeUnit.NANOSECONDS)
+                .execute(() -> announced = null);
         seat.stepAside();
     }
 
     Clusters.Standing standing(String asker) {
         RegistryState state = seat.state();
         Identity self = seat.identity();
-        return new Clusters.Standing(self.hostId(), self.cluster(), self.generation(), state.revision(),
-                seat.now().filter(member -> !member.isCutOff() && member.speaksTls() == keys.tls().isPresent()).isPresent(), state.get(Kind.REMOVED.key(asker)).isPresent());
+        return new Clusters.Standing(
+                self.hostId(),
+                self.cluster(),
+                self.generation(),
+                state.revision(),
+                seat.now()
+                        .filter(member -> !member.isCutOff()
+                                && member.speaksTls() == keys.tls().isPresent())
+                        .isPresent(),
+                state.get(Kind.REMOVED.key(asker)).isPresent());
     }
 
     Clusters.Backup backup() {
         if (seat.state().revision() == 0) {
             seat.member(); // Says why there is none.
         }
-        seat.now().ifPresent(member -> member.catalog().shown().toCompletableFuture().join());
+        seat.now()
+                .ifPresent(
+                        member -> member.catalog().shown().toCompletableFuture().join());
         return Entries.of(seat.state()).backup(seat.identity().cluster());
     }
 
@@ -121,7 +143,11 @@ final class Recoveries implements AutoCloseable {
         if (!Files.exists(file)) {
             return false;
         }
-        recover(new Clusters.Recover(true, SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)), false);
+        recover(
+                new Clusters.Recover(
+                        true,
+                        SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)),
+                false);
         Files.delete(file);
         return true;
     }
@@ -131,7 +157,10 @@ final class Recoveries implements AutoCloseable {
         Identity self = seat.identity();
         Clusters.Backup source = request.backup() == null ? backup() : request.backup();
         if (!self.cluster().equals(source.cluster())) {
-            throw new ClusterException(ErrorCode.REFUSED, "the backup is of cluster " + source.cluster() + ", and this node has none of its chunks: restore it on a host of that cluster");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the backup is of cluster " + source.cluster()
+                            + ", and this node has none of its chunks: restore it on a host of that cluster");
         }
         Map<String, String> others = peers.others(Picture.of(seat.state()));
         others.putAll(peers.others(Entries.of(source).picture()));
@@ -140,7 +169,8 @@ final class Recoveries implements AutoCloseable {
         if (request.backup() == null) {
             requireNoMajority(living);
             for (Peers.Peer peer : living) {
-                if (peer.standing().generation() == self.generation() && peer.standing().revision() > source.revision()) {
+                if (peer.standing().generation() == self.generation()
+                        && peer.standing().revision() > source.revision()) {
                     source = keys.client(peer.address()).ask(Clusters.BACKUP, null);
                     from = Entries.of(source).picture().hostName(peer.host());
                 }
@@ -150,7 +180,9 @@ final class Recoveries implements AutoCloseable {
         living.forEach(peer -> hosts.add(peer.host()));
         Entries entries = Entries.of(source);
         if (request.confirmed()) {
-            long newest = living.stream().mapToLong(peer -> peer.standing().generation()).reduce(self.generation(), Math::max);
+            long newest = living.stream()
+                    .mapToLong(peer -> peer.standing().generation())
+                    .reduce(self.generation(), Math::max);
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             refound(self.inGeneration(Math.max(newest + 1, Instant.now().getEpochSecond())), parts, living);
             if (waits) {
@@ -161,15 +193,23 @@ final class Recoveries implements AutoCloseable {
     }
 
     private void requireNoMajority(List<Peers.Peer> living) {
-        if (standing("").member() || living.stream().anyMatch(peer -> peer.standing().member())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "the cluster has a majority, or had one seconds ago: 'stardust node rm' removes hosts that are lost");
+        if (standing("").member()
+                || living.stream().anyMatch(peer -> peer.standing().member())) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "the cluster has a majority, or had one seconds ago: 'stardust node rm' removes hosts that are lost");
         }
     }
 
-    private void refound(Identity next, List<List<Op>> entries, List<Peers.Peer> living) throws IOException, InterruptedException {
+    private void refound(Identity next, List<List<Op>> entries, List<Peers.Peer> living)
+            throws IOException, InterruptedException {
         // While there may still be a majority to hear of it.
-        living.stream().filter(peer -> peer.standing().member()).forEach(peer -> keys.client(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
-        seat.now().filter(member -> !member.isCutOff()).ifPresent(member -> member.keepers().rest(Securing.PAUSE).toCompletableFuture().join());
+        living.stream().filter(peer -> peer.standing().member()).forEach(peer -> keys.client(peer.address())
+                .ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
+        seat.now().filter(member -> !member.isCutOff()).ifPresent(member -> member.keepers()
+                .rest(Securing.PAUSE)
+                .toCompletableFuture()
+                .join());
         Nodes.Join here = new Nodes.Join(settings.bind() + ":" + settings.portBase());
         living.forEach(peer -> keys.client(peer.address()).ask(Clusters.REJOIN, here));
         seat.found(next, entries);
@@ -180,7 +220,9 @@ final class Recoveries implements AutoCloseable {
         long endNs = System.nanoTime() + JOINED_WITHIN_NS;
         while (!seat.member().catalog().now().living().containsAll(hosts)) {
             if (System.nanoTime() - endNs > 0) {
-                throw new ClusterException(ErrorCode.TIMEOUT, "the new registry is there, but not all hosts have joined it: see 'stardust node ls' and their logs");
+                throw new ClusterException(
+                        ErrorCode.TIMEOUT,
+                        "the new registry is there, but not all hosts have joined it: see 'stardust node ls' and their logs");
             }
             Thread.sleep(LOOK_MS / 10);
         }

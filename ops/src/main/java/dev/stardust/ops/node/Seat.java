@@ -1,29 +1,30 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.membership.HostAddress;
-import java.io.IOException;
-import dev.stardust.ops.member.Identity;
-import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Nodes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
-import java.nio.file.Path;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.vm.worker.WorkerLauncher;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import dev.stardust.cluster.registry.Txn;
-import java.util.UUID;
-import dev.stardust.vm.worker.WorkerLauncher;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /** A node's place in its cluster: its registry and its parts, which are started anew in the same process when that changes. Calls block. */
 final class Seat implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Seat.class);
@@ -74,13 +75,17 @@ final class Seat implements AutoCloseable {
     /** Waits a little for a node that is starting: it listens before it has its place. */
     Member member() {
         if (member == null && !identity.cluster().isEmpty() && !waits) {
-            seated.copy().completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS).join();
+            seated.copy()
+                    .completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS)
+                    .join();
         }
-        return now().orElseThrow(() -> new ClusterException(ErrorCode.REFUSED,
+        return now().orElseThrow(() -> new ClusterException(
+                ErrorCode.REFUSED,
                 identity.cluster().isEmpty()
                         ? "this node is in no cluster: stardust cluster init, or stardust cluster join MEMBER"
-                        : waits ? "this node waits for a majority of the voters: start them, or 'stardust cluster recover' if they are lost"
-                        : "this node is still taking its place in the cluster: try again in a moment"));
+                        : waits
+                                ? "this node waits for a majority of the voters: start them, or 'stardust cluster recover' if they are lost"
+                                : "this node is still taking its place in the cluster: try again in a moment"));
     }
 
     /** Takes the place that it had; without a majority it waits for one. */
@@ -92,7 +97,8 @@ final class Seat implements AutoCloseable {
             if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
-            LOG.warn("this node waits for a majority of the voters; 'stardust cluster recover' makes a new one if they are lost");
+            LOG.warn(
+                    "this node waits for a majority of the voters; 'stardust cluster recover' makes a new one if they are lost");
             waitForMajority();
         }
     }
@@ -112,15 +118,17 @@ final class Seat implements AutoCloseable {
 
     /** Starts its parts anew, once something that they are made with has changed. */
     synchronized void renew() throws IOException, InterruptedException {
- vacate();
- resume();
- }
+        vacate();
+        resume();
+    }
 
     /** Makes a registry of itself alone, with these entries, and takes its place in that. */
     synchronized void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
         replace(next, RaftSettings::first, fresh -> {
             for (List<Op> part : entries) {
-                fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part)).toCompletableFuture().join();
+                fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part))
+                        .toCompletableFuture()
+                        .join();
             }
         });
     }
@@ -128,7 +136,8 @@ final class Seat implements AutoCloseable {
     /** Takes a place in the registry of a member. */
     synchronized void join(Identity next, Sponsor sponsor) throws IOException, InterruptedException {
         replace(next, RaftSettings::joining, fresh -> {
-            sponsor.admit(new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
+            sponsor.admit(
+                    new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
         });
     }

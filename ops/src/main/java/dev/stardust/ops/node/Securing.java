@@ -1,24 +1,25 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Clusters;
 import dev.stardust.cluster.protocol.Daemons;
-import java.time.Duration;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.function.Function;
-import java.io.IOException;
-import java.time.Instant;
+import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.stardust.ops.member.Member;
-import java.util.Objects;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.ops.member.Settings;
+
 /** Switches a cluster from plain text to TLS, and lets nodes into one that speaks it. Calls block. */
 record Securing(Settings settings, Seat seat, NodeKeys keys) {
     /** How long hosts expect to be without a majority. */
@@ -34,7 +35,8 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
         if (life < 1 || life > LONGEST_TOKEN_S) {
             throw new ClusterException(ErrorCode.USAGE, "a join token lives from a second to 30 days");
         }
-        return new Clusters.Token(JoinToken.of(keys.authority(), Instant.now().plusSeconds(life)).text());
+        return new Clusters.Token(
+                JoinToken.of(keys.authority(), Instant.now().plusSeconds(life)).text());
     }
 
     Clusters.Keys enrol(String token) {
@@ -45,7 +47,8 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
     /** Gets what the members of a cluster have. The token goes only to a node that shows its authority. */
     void fetch(String member, String token) throws IOException {
         JoinToken read = JoinToken.parse(token);
-        Clusters.Keys given = Sponsor.told(() -> new ApiClient(member, "", read.trust()).ask(Clusters.ENROL, new Clusters.Token(read.text())));
+        Clusters.Keys given = Sponsor.told(
+                () -> new ApiClient(member, "", read.trust()).ask(Clusters.ENROL, new Clusters.Token(read.text())));
         keys.adopt(Authority.parse(given.authority()));
         keys.adopt(given.token());
     }
@@ -53,7 +56,9 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
     /** All hosts that answer; for the others it is asked again. */
     Clusters.Secured secure() throws IOException, InterruptedException {
         Peers peers = new Peers(seat, keys);
-        Picture picture = keys.credentials() == null ? seat.member().catalog().current().toCompletableFuture().join() : Picture.of(seat.state());
+        Picture picture = keys.credentials() == null
+                ? seat.member().catalog().current().toCompletableFuture().join()
+                : Picture.of(seat.state());
         picture.requireUpgraded();
         Map<String, String> waiting = peers.others(picture);
         if (keys.credentials() != null) {
@@ -61,7 +66,9 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
         }
         Function<String, ApiClient> plain = address -> new ApiClient(address, keys.token());
         List<Peers.Peer> switching = peers.answering(waiting, plain);
-        Authority authority = keys.credentials() == null ? Authority.make(seat.identity().cluster(), Instant.now()) : keys.authority();
+        Authority authority = keys.credentials() == null
+                ? Authority.make(seat.identity().cluster(), Instant.now())
+                : keys.authority();
         for (Peers.Peer peer : switching) {
             Sponsor.told(() -> plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
         }
@@ -69,23 +76,32 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
         adopt(null);
         adopt(authority.secretText());
         for (Peers.Peer peer : switching) {
-            Sponsor.told(() -> plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(authority.secretText(), null)));
+            Sponsor.told(() ->
+                    plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(authority.secretText(), null)));
             waiting.remove(peer.host());
         }
         Map<String, String> secured = peers.others(picture);
         secured.keySet().removeAll(waiting.keySet());
         awaitAll(peers, secured);
         return new Clusters.Secured(
-                picture.hosts().keySet().stream().filter(host -> !waiting.containsKey(host)).map(picture::hostName).toList(),
+                picture.hosts().keySet().stream()
+                        .filter(host -> !waiting.containsKey(host))
+                        .map(picture::hostName)
+                        .toList(),
                 waiting.keySet().stream().map(picture::hostName).toList());
     }
 
     private void awaitAll(Peers peers, Map<String, String> hosts) throws InterruptedException {
         long endNs = System.nanoTime() + PAUSE.toNanos();
         while (seat.now().filter(Member::speaksTls).isEmpty()
-                || peers.answering(hosts).stream().filter(peer -> peer.standing().member()).count() < hosts.size()) {
+                || peers.answering(hosts).stream()
+                                .filter(peer -> peer.standing().member())
+                                .count()
+                        < hosts.size()) {
             if (System.nanoTime() - endNs > 0) {
-                throw new ClusterException(ErrorCode.TIMEOUT, "not all nodes have their places again: see their logs, start those that are away, and secure the cluster once more");
+                throw new ClusterException(
+                        ErrorCode.TIMEOUT,
+                        "not all nodes have their places again: see their logs, start those that are away, and secure the cluster once more");
             }
             Thread.sleep(LOOK_MS);
         }
@@ -94,12 +110,16 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
     /** Begins to speak TLS, and returns before its parts do; for null it only gets ready to be without a majority. */
     void adopt(String authority) throws IOException {
         if (authority == null) {
-            seat.now().filter(member -> !member.isCutOff()).ifPresent(member -> member.keepers().rest(PAUSE).toCompletableFuture().join());
+            seat.now()
+                    .filter(member -> !member.isCutOff())
+                    .ifPresent(member ->
+                            member.keepers().rest(PAUSE).toCompletableFuture().join());
             return;
         }
         Authority next = Authority.parse(authority);
         if (keys.credentials() != null && !keys.authority().certificate().equals(next.certificate())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "host " + settings.name() + " has another authority already");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "host " + settings.name() + " has another authority already");
         }
         if (keys.credentials() == null) {
             keys.adopt(next);

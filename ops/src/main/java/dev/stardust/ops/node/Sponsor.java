@@ -1,11 +1,11 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.resource.Clusters;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Newcomer;
@@ -19,9 +19,9 @@ interface Sponsor {
     Cluster cluster();
 
     /** That of its registry. */
- long generation();
+    long generation();
 
- /** Has the newcomer taken in. */
+    /** Has the newcomer taken in. */
     void admit(Newcomer newcomer);
 
     /** The member behind an API. */
@@ -70,11 +70,12 @@ interface Sponsor {
 
     /** A member in this process. */
     static Sponsor of(NodeService member) {
- return new Sponsor() {
- @Override
- public long generation() {
- return member.member().identity().generation();
- }
+        return new Sponsor() {
+            @Override
+            public long generation() {
+                return member.member().identity().generation();
+            }
+
             @Override
             public Cluster cluster() {
                 return member.routes()

@@ -1,20 +1,43 @@
 package dev.stardust.ops.resource;
 
 import java.util.List;
+
 /** A cluster as a whole: its encryption, its backup, and its way back from a lost majority. */
 public final class Clusters {
-    public static final Operation<Lifetime, Token> TOKEN = Operation.post("/cluster/tokens", Lifetime.class, Token.class, "Makes a token with which nodes join a cluster that speaks TLS.");
-    public static final Operation<Token, Keys> ENROL = Operation.post("/cluster/enrol", Token.class, Keys.class,
+    public static final Operation<Lifetime, Token> TOKEN = Operation.post(
+            "/cluster/tokens",
+            Lifetime.class,
+            Token.class,
+            "Makes a token with which nodes join a cluster that speaks TLS.");
+    public static final Operation<Token, Keys> ENROL = Operation.post(
+            "/cluster/enrol",
+            Token.class,
+            Keys.class,
             "Gives a node that joins what members have; asked by that node itself, over TLS, without the API token.");
-    public static final Operation<Void, Secured> SECURE = Operation.post("/cluster/secure", Void.class, Secured.class, "Has all nodes speak TLS; their VMs run on.").asJob();
-    public static final Operation<Keys, Named> ADOPT = Operation.post("/cluster/authority", Keys.class, Named.class,
+    public static final Operation<Void, Secured> SECURE = Operation.post(
+                    "/cluster/secure", Void.class, Secured.class, "Has all nodes speak TLS; their VMs run on.")
+            .asJob();
+    public static final Operation<Keys, Named> ADOPT = Operation.post(
+            "/cluster/authority",
+            Keys.class,
+            Named.class,
             "Has the node speak TLS from now on, or without an authority get ready for that; asked by another node.");
-    public static final Operation<Void, Standing> STANDING = Operation.get("/cluster/standing", Standing.class,
+    public static final Operation<Void, Standing> STANDING = Operation.get(
+            "/cluster/standing",
+            Standing.class,
             "How far the node's registry is, also without a majority; ?host= tells whether that one was removed.");
-    public static final Operation<Void, Backup> BACKUP = Operation.get("/cluster/backup", Backup.class, "All that the node's registry has.");
-    public static final Operation<Recover, Recovery> RECOVER = Operation.post("/cluster/recover", Recover.class, Recovery.class,
-            "Makes a new registry of the hosts that answer, from the newest that they have or from a backup; tells what that would do unless it is confirmed.").asJob();
-    public static final Operation<Nodes.Join, Named> REJOIN = Operation.post("/cluster/rejoin", Nodes.Join.class, Named.class,
+    public static final Operation<Void, Backup> BACKUP =
+            Operation.get("/cluster/backup", Backup.class, "All that the node's registry has.");
+    public static final Operation<Recover, Recovery> RECOVER = Operation.post(
+                    "/cluster/recover",
+                    Recover.class,
+                    Recovery.class,
+                    "Makes a new registry of the hosts that answer, from the newest that they have or from a backup; tells what that would do unless it is confirmed.")
+            .asJob();
+    public static final Operation<Nodes.Join, Named> REJOIN = Operation.post(
+            "/cluster/rejoin",
+            Nodes.Join.class,
+            Named.class,
             "Has the node leave its registry for the one that a member is making; asked by that member.");
 
     private Clusters() {}
@@ -41,7 +64,8 @@ public final class Clusters {
      * @param generation of its registry: 0 of a cluster's first
      * @param member whether it has its place, and a majority
      */
-    public record Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {}
+    public record Standing(
+            String host, String cluster, long generation, long revision, boolean member, boolean removed) {}
 
     /**
      * A registry, without chunks.
@@ -69,5 +93,6 @@ public final class Clusters {
      * @param vms those of these hosts
      * @param volumes likewise, without those that have copies
      */
-    public record Recovery(String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {}
+    public record Recovery(
+            String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {}
 }

@@ -1,7 +1,7 @@
 package dev.stardust.ops.resource;
 
-import java.util.Map;
 import java.util.List;
+import java.util.Map;
 
 /** Files of VMs that are started over the cluster. Their name goes in the header {@code X-File-Name}. */
 public final class Deployments {
@@ -17,19 +17,40 @@ public final class Deployments {
                             + " again.")
             .asJob();
 
-    public static final Operation<String, Plan> KEEP_PLAN = Operation.post("/plans", String.class, Plan.class,
+    public static final Operation<String, Plan> KEEP_PLAN = Operation.post(
+            "/plans",
+            String.class,
+            Plan.class,
             "Tells what deploying a file would do, with the options of that, and keeps it for an hour under an id.");
-    public static final Operation<Void, Plan> APPLY = Operation.post("/plans/{plan}", Void.class, Plan.class, "Does just what a plan says, or nothing.").asJob();
-    public static final Operation<Void, Summary[]> LIST = Operation.get("/deployments", Summary[].class, "The deployments.");
-    public static final Operation<Void, Details> GET = Operation.get("/deployments/{deployment}", Details.class, "One, with its VMs, files and quota.");
-    public static final Operation<Scale, Plan> SCALE = Operation.post("/deployments/{deployment}/scale", Scale.class, Plan.class,
-            "Deploys its file with other counts; VMs that are too many are stopped.").asJob();
-    public static final Operation<Rollback, Plan> ROLL_BACK = Operation.post("/deployments/{deployment}/rollback", Rollback.class, Plan.class,
-            "Deploys an earlier file again; VMs that it has not are stopped.").asJob();
-    public static final Operation<Limits, Limits> QUOTA = Operation.post("/deployments/{deployment}/quota", Limits.class, Limits.class,
+    public static final Operation<Void, Plan> APPLY = Operation.post(
+                    "/plans/{plan}", Void.class, Plan.class, "Does just what a plan says, or nothing.")
+            .asJob();
+    public static final Operation<Void, Summary[]> LIST =
+            Operation.get("/deployments", Summary[].class, "The deployments.");
+    public static final Operation<Void, Details> GET =
+            Operation.get("/deployments/{deployment}", Details.class, "One, with its VMs, files and quota.");
+    public static final Operation<Scale, Plan> SCALE = Operation.post(
+                    "/deployments/{deployment}/scale",
+                    Scale.class,
+                    Plan.class,
+                    "Deploys its file with other counts; VMs that are too many are stopped.")
+            .asJob();
+    public static final Operation<Rollback, Plan> ROLL_BACK = Operation.post(
+                    "/deployments/{deployment}/rollback",
+                    Rollback.class,
+                    Plan.class,
+                    "Deploys an earlier file again; VMs that it has not are stopped.")
+            .asJob();
+    public static final Operation<Limits, Limits> QUOTA = Operation.post(
+            "/deployments/{deployment}/quota",
+            Limits.class,
+            Limits.class,
             "Limits what a deployment may have, also before it is there; answers with its limits.");
-    public static final Operation<Void, Named> REMOVE = Operation.delete("/deployments/{deployment}", Named.class,
-            "Removes its VMs and its history; with ?force=true VMs that run, too. Volumes stay.").asJob();
+    public static final Operation<Void, Named> REMOVE = Operation.delete(
+                    "/deployments/{deployment}",
+                    Named.class,
+                    "Removes its VMs and its history; with ?force=true VMs that run, too. Volumes stay.")
+            .asJob();
 
     private Deployments() {}
 
@@ -42,9 +63,10 @@ public final class Deployments {
      * @param done how many are as they should be, while they are being made so
      * @param total of so many
      * @param vms how they are in the end
- * @param id of one that is kept
+     * @param id of one that is kept
      */
-    public record Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
+    public record Plan(
+            String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
         /** One that is not kept. */
         public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms) {
             this(deployment, changes, done, total, vms, null);

@@ -7,8 +7,11 @@ public final class Nodes {
     public static final Operation<Void, Self> SELF = Operation.get("/node", Self.class, "The node that is asked.");
     public static final Operation<Void, Memory> MEMORY =
             Operation.get("/node/memory", Memory.class, "What the node and its VMs take of their host's memory.");
-    public static final Operation<Void, Made> INIT =
-            Operation.post("/cluster/init", Void.class, Made.class, "Makes a cluster of the node alone; with TLS if it is reached from outside, or by ?secure=true.");
+    public static final Operation<Void, Made> INIT = Operation.post(
+            "/cluster/init",
+            Void.class,
+            Made.class,
+            "Makes a cluster of the node alone; with TLS if it is reached from outside, or by ?secure=true.");
     public static final Operation<Join, Made> JOIN =
             Operation.post("/cluster/join", Join.class, Made.class, "Joins the cluster of a member.");
     public static final Operation<Newcomer, Admitted> ADMIT = Operation.post(
@@ -114,7 +117,7 @@ public final class Nodes {
      * Which cluster to join.
      *
      * @param member host:port of the API of one of its nodes
- * @param token a join token, if it speaks TLS
+     * @param token a join token, if it speaks TLS
      */
     public record Join(@Needed String member, String token) {
         /** One that speaks plain text. */
@@ -156,8 +159,9 @@ public final class Nodes {
             long storedBytes,
             Long ringEpoch,
             Integer replication,
-            List<Copying> copying, Boolean tls) {
- /** As an older version tells it. */
+            List<Copying> copying,
+            Boolean tls) {
+        /** As an older version tells it. */
         public Cluster(
                 String uuid,
                 String leader,
@@ -170,7 +174,20 @@ public final class Nodes {
                 long storedBytes,
                 Long ringEpoch,
                 Integer replication) {
-            this(uuid, leader, term, hosts, alive, vms, images, chunks, storedBytes, ringEpoch, replication, null, null);
+            this(
+                    uuid,
+                    leader,
+                    term,
+                    hosts,
+                    alive,
+                    vms,
+                    images,
+                    chunks,
+                    storedBytes,
+                    ringEpoch,
+                    replication,
+                    null,
+                    null);
         }
     }
 

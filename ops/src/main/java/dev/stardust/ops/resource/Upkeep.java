@@ -2,19 +2,36 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 import java.util.Map;
+
 /** What the cluster does by itself, and tells of that. */
 public final class Upkeep {
-    public static final Operation<Void, Events> EVENTS = Operation.get("/events", Events.class,
+    public static final Operation<Void, Events> EVENTS = Operation.get(
+            "/events",
+            Events.class,
             "The latest events of each living host; ?name= those of one VM or host, ?after=CURSOR those since, and of 'all' the oldest.");
-    public static final Operation<Void, Explanation> EXPLAIN = Operation.get("/vms/{vm}/explanation", Explanation.class, "Why a VM is where it is, or why it waits.");
-    public static final Operation<Void, Balance> BALANCE = Operation.get("/rebalance", Balance.class,
+    public static final Operation<Void, Explanation> EXPLAIN =
+            Operation.get("/vms/{vm}/explanation", Explanation.class, "Why a VM is where it is, or why it waits.");
+    public static final Operation<Void, Balance> BALANCE = Operation.get(
+            "/rebalance",
+            Balance.class,
             "The moves that would balance the cluster; with ?force=true also those that break connections.");
-    public static final Operation<Void, Balance> REBALANCE = Operation.post("/rebalance", Void.class, Balance.class, "Makes those moves, one after the other.").asJob();
-    public static final Operation<Void, Freed> PRUNE = Operation.post("/prune", Void.class, Freed.class,
-            "Gives back the space of chunks that nothing needs; ?boots=true forgets the saved boots first.").asJob();
-    public static final Operation<Void, Setting[]> SETTINGS = Operation.get("/settings", Setting[].class, "The settings of the cluster.");
-    public static final Operation<Value, Setting> SET = Operation.post("/settings/{setting}", Value.class, Setting.class, "Sets one.");
-    public static final Operation<Labels, Labels> LABEL = Operation.post("/nodes/{host}/labels", Labels.class, Labels.class,
+    public static final Operation<Void, Balance> REBALANCE = Operation.post(
+                    "/rebalance", Void.class, Balance.class, "Makes those moves, one after the other.")
+            .asJob();
+    public static final Operation<Void, Freed> PRUNE = Operation.post(
+                    "/prune",
+                    Void.class,
+                    Freed.class,
+                    "Gives back the space of chunks that nothing needs; ?boots=true forgets the saved boots first.")
+            .asJob();
+    public static final Operation<Void, Setting[]> SETTINGS =
+            Operation.get("/settings", Setting[].class, "The settings of the cluster.");
+    public static final Operation<Value, Setting> SET =
+            Operation.post("/settings/{setting}", Value.class, Setting.class, "Sets one.");
+    public static final Operation<Labels, Labels> LABEL = Operation.post(
+            "/nodes/{host}/labels",
+            Labels.class,
+            Labels.class,
             "Gives a host labels, and takes those without a text away; answers with all that it has.");
 
     private Upkeep() {}
@@ -44,7 +61,15 @@ public final class Upkeep {
      * @param death what becomes of it when that dies
      * @param hosts whether each of the others could take it
      */
-    public record Explanation(String name, String state, String host, String where, String restart, String death, String balance, Map<String, String> hosts) {}
+    public record Explanation(
+            String name,
+            String state,
+            String host,
+            String where,
+            String restart,
+            String death,
+            String balance,
+            Map<String, String> hosts) {}
 
     /**
      * Moves.

@@ -53,8 +53,8 @@ public final class Vms {
      * @param reason why it is in its state, or empty
      * @param epoch counts its places
      * @param labels what its owner notes of it; missing if that is nothing
- * @param restart its policy; missing for never
- * @param restarts how often in a row that has started it; likewise
+     * @param restart its policy; missing for never
+     * @param restarts how often in a row that has started it; likewise
      */
     public record Vm(
             String name,
@@ -71,10 +71,47 @@ public final class Vms {
             String hostId,
             long epoch,
             int memoryMib,
-            String deployment, Map<String, String> labels, String restart, Integer restarts) {
+            String deployment,
+            Map<String, String> labels,
+            String restart,
+            Integer restarts) {
         /** One without a restart policy. */
-        public Vm(String name, Long uptimeMs, String worker, Long workerPid, String hypervisor, Boolean ready, String health, Integer exitCode, String state, String reason, String host, String hostId, long epoch, int memoryMib, String deployment, Map<String, String> labels) {
-            this(name, uptimeMs, worker, workerPid, hypervisor, ready, health, exitCode, state, reason, host, hostId, epoch, memoryMib, deployment, labels, null, null);
+        public Vm(
+                String name,
+                Long uptimeMs,
+                String worker,
+                Long workerPid,
+                String hypervisor,
+                Boolean ready,
+                String health,
+                Integer exitCode,
+                String state,
+                String reason,
+                String host,
+                String hostId,
+                long epoch,
+                int memoryMib,
+                String deployment,
+                Map<String, String> labels) {
+            this(
+                    name,
+                    uptimeMs,
+                    worker,
+                    workerPid,
+                    hypervisor,
+                    ready,
+                    health,
+                    exitCode,
+                    state,
+                    reason,
+                    host,
+                    hostId,
+                    epoch,
+                    memoryMib,
+                    deployment,
+                    labels,
+                    null,
+                    null);
         }
     }
 

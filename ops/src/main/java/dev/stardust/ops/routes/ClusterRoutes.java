@@ -76,11 +76,12 @@ final class ClusterRoutes {
                     ring.map(RingSnapshot::epoch).orElse(null),
                     ring.map(RingSnapshot::replication).orElse(null),
                     ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
-                            .orElse(null), member.speaksTls());
- });
- }
+                            .orElse(null),
+                    member.speaksTls());
+        });
+    }
 
- private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
+    private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
         return picture.living().stream()
                 .map(host -> {
                     CopyEntry told =

@@ -1,17 +1,11 @@
 package dev.stardust.ops.routes;
 
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.catalog.Kind;
-import java.util.Map;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.spec.Rules;
-import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Job;
@@ -27,16 +21,22 @@ import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SpecException;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -44,7 +44,7 @@ import java.util.stream.Stream;
 /** Deployments: read, looked up, given to the scheduler on the registry's leader. */
 final class DeploymentRoutes {
     private static final String RUN_MEMORY = "128MiB";
- private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
+    private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
     private final Supplier<Member> node;
     private final VmRoutes vms;
@@ -67,14 +67,16 @@ final class DeploymentRoutes {
 
     private CompletionStage<Valid> validate(Call<String> file) {
         DeploymentSpec spec = parse(name(file), file.body(), Map.of());
-        return resolved(spec, spec.name(), "", null).thenApply(wanted -> new Valid(spec.vms().size()));
+        return resolved(spec, spec.name(), "", null)
+                .thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
     private CompletionStage<Plan> plan(Call<String> file, boolean keeps) {
         DeploymentSpec spec = parse(name(file), file.body(), Map.of());
         Revision revision = revision(file);
         return resolved(spec, spec.name(), "", null).thenCompose(wanted -> {
-            DeploymentPlan plan = DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null));
+            DeploymentPlan plan =
+                    DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null));
             Plan told = describe(wanted.picture(), spec.name(), plan.changes());
             if (!keeps) {
                 return CompletableFuture.completedStage(told);
@@ -82,17 +84,25 @@ final class DeploymentRoutes {
             wanted.picture().requireUpgraded();
             revision.text(); // One that is too long is refused now.
             String lease = "plan-" + plan.id();
-            return node.get().catalog().change("keeping a plan", picture -> new dev.stardust.cluster.registry.Change<>(
-                    List.of(),
-                    List.of(new Op.LeaseRenew(lease, PLAN_LIFE_MS), new Op.Put(Kind.PLANS.key(plan.id()), Kind.PLANS.write(revision), lease)),
-                    new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
+            return node.get()
+                    .catalog()
+                    .change(
+                            "keeping a plan",
+                            picture -> new dev.stardust.cluster.registry.Change<>(
+                                    List.of(),
+                                    List.of(
+                                            new Op.LeaseRenew(lease, PLAN_LIFE_MS),
+                                            new Op.Put(Kind.PLANS.key(plan.id()), Kind.PLANS.write(revision), lease)),
+                                    new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
         });
     }
 
     private CompletionStage<Plan> apply(String id, Job job) {
         return node.get().catalog().current().thenCompose(picture -> {
-            Revision planned = picture.find(Kind.PLANS, id).orElseThrow(() -> new ClusterException(
-                    ErrorCode.NOT_FOUND, "there is no plan " + id + ", or its hour is over: make one by 'stardust plan FILE'"));
+            Revision planned = picture.find(Kind.PLANS, id)
+                    .orElseThrow(() -> new ClusterException(
+                            ErrorCode.NOT_FOUND,
+                            "there is no plan " + id + ", or its hour is over: make one by 'stardust plan FILE'"));
             return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, job);
         });
     }
@@ -100,13 +110,20 @@ final class DeploymentRoutes {
     /** @param plan id of what alone may be done, or null */
     CompletionStage<Plan> deploy(String text, Revision revision, String plan, Job job) {
         DeploymentSpec spec = parse(revision.file(), text, revision.counts());
-        return resolved(spec, spec.name(), "", null).thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan), job));
+        return resolved(spec, spec.name(), "", null)
+                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan), job));
     }
 
     private static Revision revision(Call<String> file) {
         String name = name(file);
         String last = name.substring(name.lastIndexOf('/') + 1);
-        return Revision.of(name, file.body(), Map.of(), "deploy of " + last, file.is("prune"), new HashSet<>(file.all("fresh-disk")));
+        return Revision.of(
+                name,
+                file.body(),
+                Map.of(),
+                "deploy of " + last,
+                file.is("prune"),
+                new HashSet<>(file.all("fresh-disk")));
     }
 
     private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan) {
@@ -147,7 +164,8 @@ final class DeploymentRoutes {
         file.putArray("vms").add(vm);
         DeploymentSpec spec = parseOne(file.toString());
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
-            throw new ClusterException(ErrorCode.USAGE, "a VM is either removed or restarted when it ends: leave --rm or --restart out");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "a VM is either removed or restarted when it ends: leave --rm or --restart out");
         }
         return resolved(spec, "", host, moment)
                 .thenApply(wanted -> passes
@@ -159,8 +177,8 @@ final class DeploymentRoutes {
     }
 
     private static String name(Call<String> file) {
- return file.all(ApiServer.FILE_NAME).stream().findFirst().orElse("deployment.yaml");
- }
+        return file.all(ApiServer.FILE_NAME).stream().findFirst().orElse("deployment.yaml");
+    }
 
     /** What is wrong is told by the VM's fields alone: there is no file that anybody wrote. */
     private static DeploymentSpec parseOne(String text) {
@@ -176,8 +194,8 @@ final class DeploymentRoutes {
     }
 
     private static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
- try {
- return DeploymentSpec.parse(fileName, text, counts);
+        try {
+            return DeploymentSpec.parse(fileName, text, counts);
         } catch (SpecException e) {
             throw new ClusterException(ErrorCode.USAGE, e.getMessage());
         }

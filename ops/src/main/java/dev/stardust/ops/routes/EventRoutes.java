@@ -1,25 +1,26 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Collectors;
-import java.util.Comparator;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.time.Duration;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import dev.stardust.ops.member.Member;
-import java.util.regex.Pattern;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.ops.api.Routes;
-import java.util.function.Supplier;
 import java.util.TreeMap;
-import dev.stardust.ops.resource.Upkeep;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
 /** What has happened, from all living hosts. */
 final class EventRoutes {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
@@ -32,7 +33,11 @@ final class EventRoutes {
     }
 
     void addTo(Routes routes) {
-        routes.on(Upkeep.EVENTS, call -> events(call.all("name").stream().findFirst().orElse(""), call.all("after").stream().findFirst().orElse(null)));
+        routes.on(
+                Upkeep.EVENTS,
+                call -> events(
+                        call.all("name").stream().findFirst().orElse(""),
+                        call.all("after").stream().findFirst().orElse(null)));
     }
 
     /** @param cursor for each host the number of its last event that is known; null for the latest */
@@ -43,35 +48,57 @@ final class EventRoutes {
         Map<String, CompletableFuture<EventDesk.Page>> pages = new TreeMap<>();
         for (String host : picture.hosts().keySet()) {
             long after = cursor == null ? -1 : known.getOrDefault(host, 0L);
-            pages.put(host, !picture.living().contains(host) || !picture.isUpgraded(host)
-                    ? CompletableFuture.completedFuture(null)
-                    : member.hosts().<EventDesk.Read, EventDesk.Page>ask(host, EventDesk.NAME, TIMEOUT, "events", told -> new EventDesk.Read(after, name, told))
-                            .exceptionally(silent -> null)
-                            .toCompletableFuture());
+            pages.put(
+                    host,
+                    !picture.living().contains(host) || !picture.isUpgraded(host)
+                            ? CompletableFuture.completedFuture(null)
+                            : member.hosts()
+                                    .<EventDesk.Read, EventDesk.Page>ask(
+                                            host,
+                                            EventDesk.NAME,
+                                            TIMEOUT,
+                                            "events",
+                                            told -> new EventDesk.Read(after, name, told))
+                                    .exceptionally(silent -> null)
+                                    .toCompletableFuture());
         }
-        return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new)).thenApply(done -> {
-            List<Upkeep.Event> events = new ArrayList<>();
-            List<String> silent = new ArrayList<>();
-            boolean more = false;
-            for (String host : pages.keySet()) {
-                EventDesk.Page page = pages.get(host).join();
-                if (page == null) {
-                    silent.add(picture.hostName(host));
-                    continue;
-                }
-                known.put(host, page.upTo());
-                more |= cursor != null && page.events().size() == EventDesk.PAGE;
-                page.events().forEach(event -> events.add(new Upkeep.Event(
-                        Instant.ofEpochMilli(event.atMs()).toString(), picture.hostName(host), event.kind(), event.name(), event.text(), event.by())));
-            }
-            events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
-            return new Upkeep.Events(events, known.entrySet().stream().map(at -> at.getKey() + ":" + at.getValue()).collect(Collectors.joining(",")), more, silent);
-        });
+        return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new))
+                .thenApply(done -> {
+                    List<Upkeep.Event> events = new ArrayList<>();
+                    List<String> silent = new ArrayList<>();
+                    boolean more = false;
+                    for (String host : pages.keySet()) {
+                        EventDesk.Page page = pages.get(host).join();
+                        if (page == null) {
+                            silent.add(picture.hostName(host));
+                            continue;
+                        }
+                        known.put(host, page.upTo());
+                        more |= cursor != null && page.events().size() == EventDesk.PAGE;
+                        page.events()
+                                .forEach(event -> events.add(new Upkeep.Event(
+                                        Instant.ofEpochMilli(event.atMs()).toString(),
+                                        picture.hostName(host),
+                                        event.kind(),
+                                        event.name(),
+                                        event.text(),
+                                        event.by())));
+                    }
+                    events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
+                    return new Upkeep.Events(
+                            events,
+                            known.entrySet().stream()
+                                    .map(at -> at.getKey() + ":" + at.getValue())
+                                    .collect(Collectors.joining(",")),
+                            more,
+                            silent);
+                });
     }
 
     private static Map<String, Long> read(String cursor) {
         Map<String, Long> known = new TreeMap<>();
-        for (String place : cursor == null || cursor.isEmpty() || cursor.equals("all") ? new String[0] : cursor.split(",", -1)) {
+        for (String place :
+                cursor == null || cursor.isEmpty() || cursor.equals("all") ? new String[0] : cursor.split(",", -1)) {
             Matcher parts = PLACE.matcher(place);
             if (!parts.matches()) {
                 throw new ClusterException(ErrorCode.USAGE, "after is 'all', or the cursor of an earlier answer");

@@ -1,35 +1,36 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.ops.resource.Deployments;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.api.Job;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Named;
-import java.util.NavigableMap;
-import java.util.Objects;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Deployments.Limits;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.Summary;
+import dev.stardust.ops.resource.Deployments.Version;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
-import dev.stardust.ops.api.Routes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
 import java.util.TreeMap;
-import dev.stardust.ops.resource.Deployments.Limits;
-import dev.stardust.ops.resource.Deployments.Plan;
-import dev.stardust.ops.resource.Deployments.Version;
-import dev.stardust.ops.resource.Deployments.Summary;
-import dev.stardust.ops.resource.Vms.Vm;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
 /** Deployments that are there: their files, numbers and limits. */
 final class HistoryRoutes {
     private final Supplier<Member> node;
@@ -45,8 +46,12 @@ final class HistoryRoutes {
     void addTo(Routes routes) {
         routes.on(Deployments.LIST, call -> list())
                 .on(Deployments.GET, call -> get(call.word("deployment")))
-                .on(Deployments.SCALE, call -> scale(call.word("deployment"), call.body().counts(), call.job()))
-                .on(Deployments.ROLL_BACK, call -> rollBack(call.word("deployment"), call.body().revision(), call.job()))
+                .on(
+                        Deployments.SCALE,
+                        call -> scale(call.word("deployment"), call.body().counts(), call.job()))
+                .on(
+                        Deployments.ROLL_BACK,
+                        call -> rollBack(call.word("deployment"), call.body().revision(), call.job()))
                 .on(Deployments.QUOTA, call -> limit(call.word("deployment"), call.body()))
                 .on(Deployments.REMOVE, call -> remove(call.word("deployment"), call.is("force")));
     }
@@ -58,9 +63,16 @@ final class HistoryRoutes {
             return picture.all(Kind.DEPLOYMENTS).keySet().stream()
                     .map(name -> {
                         List<Vm> its = byName.getOrDefault(name, List.of());
-                        return new Summary(name, its.size(), (int) its.stream().filter(vm -> vm.state().equals("running")).count(),
+                        return new Summary(
+                                name,
+                                its.size(),
+                                (int) its.stream()
+                                        .filter(vm -> vm.state().equals("running"))
+                                        .count(),
                                 its.stream().mapToLong(Vm::memoryMib).sum(),
-                                Revision.all(picture, name).keySet().stream().max(Integer::compare).orElse(0));
+                                Revision.all(picture, name).keySet().stream()
+                                        .max(Integer::compare)
+                                        .orElse(0));
                     })
                     .toArray(Summary[]::new);
         });
@@ -71,8 +83,18 @@ final class HistoryRoutes {
             Picture picture = node.get().catalog().now();
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
             List<Version> history = new ArrayList<>();
-            Revision.all(picture, name).forEach((number, file) -> history.add(new Version(number, file.made(), file.note(), file.counts(), file.packed() == null ? null : file.text())));
-            return new Deployments.Details(name, of(name, all), history, limits(picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0))));
+            Revision.all(picture, name)
+                    .forEach((number, file) -> history.add(new Version(
+                            number,
+                            file.made(),
+                            file.note(),
+                            file.counts(),
+                            file.packed() == null ? null : file.text())));
+            return new Deployments.Details(
+                    name,
+                    of(name, all),
+                    history,
+                    limits(picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0))));
         });
     }
 
@@ -86,7 +108,8 @@ final class HistoryRoutes {
             picture.requireUpgraded();
             NavigableMap<Integer, Revision> all = Revision.all(picture, name);
             if (all.isEmpty()) {
-                throw new ClusterException(ErrorCode.REFUSED, "an older Stardust has kept no file of " + name + ": deploy it once more");
+                throw new ClusterException(
+                        ErrorCode.REFUSED, "an older Stardust has kept no file of " + name + ": deploy it once more");
             }
             return all;
         });
@@ -100,7 +123,8 @@ final class HistoryRoutes {
             Revision last = all.lastEntry().getValue();
             Map<String, Integer> both = new TreeMap<>(last.counts());
             both.putAll(counts);
-            return again(last, both, "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""), job);
+            return again(
+                    last, both, "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""), job);
         });
     }
 
@@ -108,15 +132,18 @@ final class HistoryRoutes {
         return history(name).thenCompose(all -> {
             Integer wanted = number == null ? all.lowerKey(all.lastKey()) : number;
             if (wanted == null || !all.containsKey(wanted)) {
-                throw new ClusterException(ErrorCode.NOT_FOUND, name + " has no " + (number == null ? "earlier revision" : "revision " + number)
-                        + ": see 'stardust deployment history " + name + "'");
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        name + " has no " + (number == null ? "earlier revision" : "revision " + number)
+                                + ": see 'stardust deployment history " + name + "'");
             }
             return again(all.get(wanted), all.get(wanted).counts(), "rollback to " + wanted, job);
         });
     }
 
     private CompletionStage<Plan> again(Revision file, Map<String, Integer> counts, String note, Job job) {
-        return deployments.deploy(file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, job);
+        return deployments.deploy(
+                file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, job);
     }
 
     private CompletionStage<Limits> limit(String name, Limits wanted) {
@@ -127,9 +154,14 @@ final class HistoryRoutes {
         return node.get().catalog().change("limiting " + name, picture -> {
             picture.requireUpgraded();
             Quota before = picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
-            Quota quota = new Quota(Objects.requireNonNullElse(wanted.vms(), before.vms()), Objects.requireNonNullElse(wanted.memoryMib(), before.memoryMib()));
+            Quota quota = new Quota(
+                    Objects.requireNonNullElse(wanted.vms(), before.vms()),
+                    Objects.requireNonNullElse(wanted.memoryMib(), before.memoryMib()));
             Op write = quota.equals(new Quota(0, 0)) ? Kind.QUOTAS.delete(name) : Kind.QUOTAS.put(name, quota);
-            return new Change<>(List.of(picture.unchanged(Kind.QUOTAS, name)), quota.equals(before) ? List.of() : List.of(write), limits(quota));
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.QUOTAS, name)),
+                    quota.equals(before) ? List.of() : List.of(write),
+                    limits(quota));
         });
     }
 
@@ -142,19 +174,28 @@ final class HistoryRoutes {
         return get(name)
                 .thenCompose(details -> {
                     details.vms().stream()
-                            .filter(vm -> !force && !Set.of("stopped", "ended", "failed").contains(vm.state()))
+                            .filter(vm -> !force
+                                    && !Set.of("stopped", "ended", "failed").contains(vm.state()))
                             .findFirst()
                             .ifPresent(vm -> {
-                                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm.name() + " of " + name + " is " + vm.state() + ": stop its VMs first, or add --force");
+                                throw new ClusterException(
+                                        ErrorCode.CONFLICT,
+                                        "VM " + vm.name() + " of " + name + " is " + vm.state()
+                                                + ": stop its VMs first, or add --force");
                             });
-                    return CompletableFuture.allOf(details.vms().stream().map(vm -> vms.remove(vm.name(), force).toCompletableFuture()).toArray(CompletableFuture[]::new));
+                    return CompletableFuture.allOf(details.vms().stream()
+                            .map(vm -> vms.remove(vm.name(), force).toCompletableFuture())
+                            .toArray(CompletableFuture[]::new));
                 })
                 .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
-                    if (picture.vms().values().stream().anyMatch(vm -> vm.deployment().equals(name))) {
+                    if (picture.vms().values().stream()
+                            .anyMatch(vm -> vm.deployment().equals(name))) {
                         throw new ClusterException(ErrorCode.CONFLICT, name + " was deployed again meanwhile");
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name)));
-                    Revision.all(picture, name).keySet().forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
+                    Revision.all(picture, name)
+                            .keySet()
+                            .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
                     return new Change<>(List.of(picture.unchanged(Kind.DEPLOYMENTS, name)), then, new Named(name));
                 }));
     }

@@ -15,7 +15,7 @@ final class LargerDisks implements ResolvedSpec.Sizes {
     private static final int MAX_KNOWN = 1000;
 
     /** One of before a collection may be gone. */
- private record Wanted(String manifest, long sizeBytes, long epoch) {}
+    private record Wanted(String manifest, long sizeBytes, long epoch) {}
 
     private final Supplier<Member> node;
     private final ConcurrentHashMap<Wanted, String> known = new ConcurrentHashMap<>();
@@ -29,7 +29,8 @@ final class LargerDisks implements ResolvedSpec.Sizes {
         if (known.size() > MAX_KNOWN) {
             known.clear();
         }
-        return known.computeIfAbsent(new Wanted(manifest, sizeBytes, node.get().store().epoch()), this::make);
+        return known.computeIfAbsent(
+                new Wanted(manifest, sizeBytes, node.get().store().epoch()), this::make);
     }
 
     private String make(Wanted wanted) {

@@ -1,9 +1,9 @@
 package dev.stardust.ops.routes;
 
-import java.util.Optional;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /** All that a member of a cluster answers. */

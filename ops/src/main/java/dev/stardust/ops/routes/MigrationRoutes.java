@@ -43,10 +43,10 @@ final class MigrationRoutes {
 
     void addTo(Routes routes) {
         routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, call.job()));
- }
+    }
 
- /** @param why as {@link Move} takes it */
- CompletionStage<Migration> migrate(String vm, String toHost, String why, Job job) {
+    /** @param why as {@link Move} takes it */
+    CompletionStage<Migration> migrate(String vm, String toHost, String why, Job job) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
             Placement place = picture.placed(vm);

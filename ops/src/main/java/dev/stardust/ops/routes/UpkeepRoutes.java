@@ -1,37 +1,38 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
 import dev.stardust.chunk.ring.AsyncPermits;
-import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.HostLabels;
-import java.time.Instant;
-import dev.stardust.ops.api.Job;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.ops.member.Member;
-import java.util.Objects;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.scheduler.actor.Reasons;
+import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.vm.spec.Rules;
-import java.util.Set;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
-import java.util.TreeMap;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Upkeep;
-import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Upkeep.Setting;
 import dev.stardust.ops.resource.Upkeep.Shift;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.scheduler.actor.Balance;
+import dev.stardust.scheduler.actor.Reasons;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostLabels;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.spec.Rules;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
 /** What the cluster does by itself: asked for at once, explained, or set. */
 final class UpkeepRoutes {
     /** Of one command. */
@@ -51,11 +52,20 @@ final class UpkeepRoutes {
     void addTo(Routes routes) {
         routes.on(Upkeep.EXPLAIN, call -> explain(call.word("vm")))
                 .on(Upkeep.BALANCE, call -> balance(call.is("force")))
-                .on(Upkeep.REBALANCE, call -> balance(call.is("force")).thenCompose(plan -> move(plan, new ArrayList<>(), call.job())))
+                .on(Upkeep.REBALANCE, call -> balance(call.is("force"))
+                        .thenCompose(plan -> move(plan, new ArrayList<>(), call.job())))
                 .on(Upkeep.PRUNE, call -> prune(call.is("boots")))
                 .on(Upkeep.SETTINGS, call -> settings())
-                .on(Upkeep.SET, call -> set(ClusterSetting.named(call.word("setting")), call.body().value()))
-                .on(Upkeep.LABEL, call -> label(call.word("host"), Objects.requireNonNullElse(call.body().labels(), Map.of())));
+                .on(
+                        Upkeep.SET,
+                        call -> set(
+                                ClusterSetting.named(call.word("setting")),
+                                call.body().value()))
+                .on(
+                        Upkeep.LABEL,
+                        call -> label(
+                                call.word("host"),
+                                Objects.requireNonNullElse(call.body().labels(), Map.of())));
     }
 
     private CompletionStage<Upkeep.Explanation> explain(String name) {
@@ -65,21 +75,38 @@ final class UpkeepRoutes {
             Picture picture = member.catalog().now();
             picture.placed(name);
             Reasons reasons = new Reasons(picture, name);
-            return new Upkeep.Explanation(name, vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()), vm.host(), reasons.where(),
-                    picture.vms().get(name).ruled().restartWords(), reasons.death(member.registry().voters().size(), Instant.now()), reasons.balance(), reasons.hosts());
+            return new Upkeep.Explanation(
+                    name,
+                    vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()),
+                    vm.host(),
+                    reasons.where(),
+                    picture.vms().get(name).ruled().restartWords(),
+                    reasons.death(member.registry().voters().size(), Instant.now()),
+                    reasons.balance(),
+                    reasons.hosts());
         });
     }
 
     private CompletionStage<Upkeep.Balance> balance(boolean breaks) {
         Member member = node.get();
-        return member.catalog().current().thenComposeAsync(picture -> new Balance(member.hostDesk())
-                .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MOST_MOVES)
-                .thenApply(proposal -> new Upkeep.Balance(
-                        ClusterSetting.REBALANCE.isOn(picture),
-                        proposal.moves().stream()
-                                .map(step -> new Shift(step.vm(), picture.hostName(step.from()), picture.hostName(step.to()), step.bytes(), step.why(), null))
-                                .toList(),
-                        proposal.staying())), member.blocking());
+        return member.catalog()
+                .current()
+                .thenComposeAsync(
+                        picture -> new Balance(member.hostDesk())
+                                .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MOST_MOVES)
+                                .thenApply(proposal -> new Upkeep.Balance(
+                                        ClusterSetting.REBALANCE.isOn(picture),
+                                        proposal.moves().stream()
+                                                .map(step -> new Shift(
+                                                        step.vm(),
+                                                        picture.hostName(step.from()),
+                                                        picture.hostName(step.to()),
+                                                        step.bytes(),
+                                                        step.why(),
+                                                        null))
+                                                .toList(),
+                                        proposal.staying())),
+                        member.blocking());
     }
 
     private CompletionStage<Upkeep.Balance> move(Upkeep.Balance plan, List<Shift> made, Job job) {
@@ -89,17 +116,34 @@ final class UpkeepRoutes {
             return CompletableFuture.completedStage(soFar);
         }
         Shift next = plan.moves().get(made.size());
-        return migrations.migrate(next.name(), next.to(), "for balance: " + next.why(), new Job(""))
-                .handle((moved, failure) -> made.add(new Shift(next.name(), next.from(), next.to(), next.bytes(), next.why(), failure == null ? null : Causes.text(failure))))
+        return migrations
+                .migrate(next.name(), next.to(), "for balance: " + next.why(), new Job(""))
+                .handle((moved, failure) -> made.add(new Shift(
+                        next.name(),
+                        next.from(),
+                        next.to(),
+                        next.bytes(),
+                        next.why(),
+                        failure == null ? null : Causes.text(failure))))
                 .thenCompose(noted -> move(plan, made, job));
     }
 
     private CompletionStage<Upkeep.Freed> prune(boolean boots) {
         Member member = node.get();
         return prunes.run(() -> member.catalog()
-                .change("forgetting boots", picture -> new Change<>(List.of(),
-                        picture.all(Kind.BOOTS).keySet().stream().filter(key -> boots).map(Kind.BOOTS::delete).toList(), null))
-                .thenApplyAsync(forgotten -> new Upkeep.Freed(member.keepers().collector().collect(0)), task -> Daemons.named("prune").newThread(task).start()));
+                .change(
+                        "forgetting boots",
+                        picture -> new Change<>(
+                                List.of(),
+                                picture.all(Kind.BOOTS).keySet().stream()
+                                        .filter(key -> boots)
+                                        .map(Kind.BOOTS::delete)
+                                        .toList(),
+                                null))
+                .thenApplyAsync(
+                        forgotten ->
+                                new Upkeep.Freed(member.keepers().collector().collect(0)),
+                        task -> Daemons.named("prune").newThread(task).start()));
     }
 
     private CompletionStage<Setting[]> settings() {
@@ -110,17 +154,23 @@ final class UpkeepRoutes {
 
     private CompletionStage<Setting> set(ClusterSetting setting, String value) {
         Op write = setting.set(value);
-        return node.get().catalog().change("setting " + setting.label(), picture -> new Change<>(List.of(), List.of(write), new Setting(setting.label(), value)));
+        return node.get()
+                .catalog()
+                .change(
+                        "setting " + setting.label(),
+                        picture -> new Change<>(List.of(), List.of(write), new Setting(setting.label(), value)));
     }
 
     private CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {
         return node.get().catalog().change("labelling " + name, picture -> {
             String host = picture.hostNamed(name);
-            Map<String, String> labels = new TreeMap<>(picture.find(Kind.LABELS, host).map(HostLabels::labels).orElse(Map.of()));
+            Map<String, String> labels = new TreeMap<>(
+                    picture.find(Kind.LABELS, host).map(HostLabels::labels).orElse(Map.of()));
             changes.forEach((key, text) -> {
                 if (text == null || text.isEmpty()) {
                     labels.remove(key);
-                } else if (Rules.LABEL.matcher(key).matches() && Rules.LABEL.matcher(text).matches()) {
+                } else if (Rules.LABEL.matcher(key).matches()
+                        && Rules.LABEL.matcher(text).matches()) {
                     labels.put(key, text);
                 } else {
                     throw new ClusterException(ErrorCode.USAGE, Rules.LABEL_RULE);
@@ -129,8 +179,10 @@ final class UpkeepRoutes {
             if (labels.size() > Rules.MOST_LABELS) {
                 throw new ClusterException(ErrorCode.USAGE, "a host has at most " + Rules.MOST_LABELS + " labels");
             }
-            return new Change<>(List.of(picture.unchanged(Kind.LABELS, host)),
-                    changes.isEmpty() ? List.of() : List.of(Kind.LABELS.put(host, new HostLabels(labels))), new Upkeep.Labels(labels));
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.LABELS, host)),
+                    changes.isEmpty() ? List.of() : List.of(Kind.LABELS.put(host, new HostLabels(labels))),
+                    new Upkeep.Labels(labels));
         });
     }
 }

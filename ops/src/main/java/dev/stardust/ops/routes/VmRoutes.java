@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.vm.spec.Rules;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.DeviceReport;
@@ -28,6 +27,7 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.MemorySize;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Workload;
 import java.time.Duration;
 import java.util.HashMap;
@@ -180,8 +180,8 @@ final class VmRoutes {
         VmView view = told == null ? null : told.get(name);
         Placement placement = picture.placements().get(name);
         boolean known = view != null;
- Rules rules = picture.vms().get(name).ruled();
- boolean restarts = rules.restart() != Rules.Restart.NEVER;
+        Rules rules = picture.vms().get(name).ruled();
+        boolean restarts = rules.restart() != Rules.Restart.NEVER;
         return new Vm(
                 name,
                 known ? (view.sinceMs() == 0 ? 0 : System.currentTimeMillis() - view.sinceMs()) : null,
@@ -198,7 +198,9 @@ final class VmRoutes {
                 placement == null ? 0 : placement.epoch(),
                 picture.vms().get(name).spec().memoryMib(),
                 picture.vms().get(name).deployment(),
-                picture.vms().get(name).labels(), restarts ? rules.restartWords() : null, restarts && known ? view.restarts() : null);
+                picture.vms().get(name).labels(),
+                restarts ? rules.restartWords() : null,
+                restarts && known ? view.restarts() : null);
     }
 
     /** Why a host says nothing of a VM. */

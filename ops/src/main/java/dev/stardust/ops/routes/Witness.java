@@ -1,22 +1,23 @@
 package dev.stardust.ops.routes;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
-import dev.stardust.cluster.protocol.Causes;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.cluster.event.EventLog;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.regex.Matcher;
+import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Operation;
 import java.util.Optional;
-import java.util.regex.Pattern;
-import dev.stardust.ops.api.Routes;
-import java.util.function.Supplier;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 /** Stands around all that changes something: notes who asked, and keeps the chunks that it works with from being freed. */
 final class Witness implements Routes.Around {
     /** Parts of something that was noted when it began, and what changes nothing. */
@@ -24,7 +25,8 @@ final class Witness implements Routes.Around {
             "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/authority");
 
     /** What names no chunk, and may go on for long. */
-    private static final Pattern UNHELD = Pattern.compile("/prune|/rebalance|/cluster/.*|/uploads.*|/vms/\\{vm}/(migrate|console|sessions|copies).*");
+    private static final Pattern UNHELD =
+            Pattern.compile("/prune|/rebalance|/cluster/.*|/uploads.*|/vms/\\{vm}/(migrate|console|sessions|copies).*");
 
     /** What names chunks that are fetched by further requests. */
     private static final Pattern FETCHED = Pattern.compile("/bundles|/chunks|/volumes/\\{volume}/export");
@@ -44,7 +46,8 @@ final class Witness implements Routes.Around {
     }
 
     @Override
-    public <Q, A> CompletionStage<A> around(Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+    public <Q, A> CompletionStage<A> around(
+            Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Member member = node.get().orElse(null);
         if (member == null || operation.method().equals("GET")) {
             return work.get();
@@ -52,17 +55,25 @@ final class Witness implements Routes.Around {
         if (!member.isCutOff() || LOCAL.matcher(operation.path()).matches()) {
             return witnessed(member, operation, call, work);
         }
-        return member.catalog().current().toCompletableFuture().copy()
+        return member.catalog()
+                .current()
+                .toCompletableFuture()
+                .copy()
                 .orTimeout(MAJORITY_MS, TimeUnit.MILLISECONDS)
                 .exceptionally(silent -> {
-                    throw new ClusterException(ErrorCode.TIMEOUT, "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
-                            + " or 'stardust cluster recover' if they are lost");
+                    throw new ClusterException(
+                            ErrorCode.TIMEOUT,
+                            "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
+                                    + " or 'stardust cluster recover' if they are lost");
                 })
                 .thenComposeAsync(there -> witnessed(member, operation, call, work), member.blocking());
     }
 
-    private static <Q, A> CompletionStage<A> witnessed(Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
-        Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches() ? work : () -> noted(member.keepers().events(), operation, call, work);
+    private static <Q, A> CompletionStage<A> witnessed(
+            Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+        Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches()
+                ? work
+                : () -> noted(member.keepers().events(), operation, call, work);
         if (UNHELD.matcher(operation.path()).matches()) {
             return noted.get();
         }
@@ -73,13 +84,18 @@ final class Witness implements Routes.Around {
     }
 
     /** Neither bodies nor queries: they may hold secrets. */
-    private static <Q, A> CompletionStage<A> noted(EventLog events, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+    private static <Q, A> CompletionStage<A> noted(
+            EventLog events, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Matcher first = BRACES.matcher(operation.path());
         String name = first.find() && !call.all(first.group(1)).isEmpty()
                 ? call.word(first.group(1))
-                : call.body() instanceof JsonNode vm ? vm.path("name").asText("") : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
-        String asked = operation.method() + " " + BRACES.matcher(operation.path())
-                .replaceAll(word -> Matcher.quoteReplacement(call.all(word.group(1)).stream().findFirst().orElse("")));
+                : call.body() instanceof JsonNode vm
+                        ? vm.path("name").asText("")
+                        : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
+        String asked = operation.method() + " "
+                + BRACES.matcher(operation.path())
+                        .replaceAll(word -> Matcher.quoteReplacement(
+                                call.all(word.group(1)).stream().findFirst().orElse("")));
         String by = call.all(ApiServer.ASKER).stream().findFirst().orElse("");
         events.add("request", name, asked, by);
         return work.get().whenComplete((done, failure) -> {

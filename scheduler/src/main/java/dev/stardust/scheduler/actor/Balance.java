@@ -1,32 +1,33 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.ArrayList;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.scheduler.placement.Demand;
-import dev.stardust.vm.actor.DeviceReports;
-import java.time.Duration;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.placement.Demand;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.RebalancePlan;
+import dev.stardust.scheduler.placement.RebalancePlan.Candidate;
+import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.scheduler.placement.RebalancePlan;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import java.util.Set;
 import java.util.TreeMap;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
-import dev.stardust.scheduler.placement.RebalancePlan.Candidate;
+import java.util.stream.Collectors;
+
 /** Finds out what {@link RebalancePlan} needs: which VMs may move, and what of each is its own. */
 public record Balance(HostDesk hosts) {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(5);
@@ -63,17 +64,27 @@ public record Balance(HostDesk hosts) {
         if (vm.host() != null && !vm.host().isEmpty()) {
             return Optional.of("it was started with --host");
         }
-        return Optional.ofNullable(vm.ruled().with()).filter(picture.vms()::containsKey).map(other -> "it is to be with " + other);
+        return Optional.ofNullable(vm.ruled().with())
+                .filter(picture.vms()::containsKey)
+                .map(other -> "it is to be with " + other);
     }
 
     /** At most so many moves. Asks hosts only if the registry alone shows that some are of use. */
     public CompletionStage<Proposal> propose(Picture picture, Choice choice, int most) {
         List<HostView> all = HostView.of(picture);
-        Set<String> wantedBeside = picture.vms().values().stream().map(vm -> vm.ruled().with()).filter(Objects::nonNull).collect(Collectors.toSet());
+        Set<String> wantedBeside = picture.vms().values().stream()
+                .map(vm -> vm.ruled().with())
+                .filter(Objects::nonNull)
+                .collect(Collectors.toSet());
         Map<String, Candidate> guessed = new TreeMap<>();
         picture.vms().forEach((name, vm) -> {
             if (picture.placements().containsKey(name) && picture.goingTo(name).isEmpty()) {
-                guessed.put(name, new Candidate(Demand.of(picture, vm, vm.spec().needs()), picture.placed(name).host(), (long) vm.spec().memoryMib() << 20));
+                guessed.put(
+                        name,
+                        new Candidate(
+                                Demand.of(picture, vm, vm.spec().needs()),
+                                picture.placed(name).host(),
+                                (long) vm.spec().memoryMib() << 20));
             }
         });
         Set<String> sources = RebalancePlan.of(all, List.copyOf(guessed.values()), Math.max(most, all.size())).stream()
@@ -87,9 +98,13 @@ public record Balance(HostDesk hosts) {
                 VmEntry vm = picture.vms().get(name);
                 fixedBy(picture, vm)
                         .or(() -> Optional.of("another VM is to be with it").filter(why -> wantedBeside.contains(name)))
-                        .ifPresentOrElse(why -> staying.put(name, why), () -> asked.add(measure(picture, vm, guess.host(), choice)
-                                .handle((found, failure) -> failure == null ? measured.put(name, found) : staying.put(name, Causes.text(failure)))
-                                .toCompletableFuture()));
+                        .ifPresentOrElse(
+                                why -> staying.put(name, why),
+                                () -> asked.add(measure(picture, vm, guess.host(), choice)
+                                        .handle((found, failure) -> failure == null
+                                                ? measured.put(name, found)
+                                                : staying.put(name, Causes.text(failure)))
+                                        .toCompletableFuture()));
             }
         });
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
@@ -104,16 +119,20 @@ public record Balance(HostDesk hosts) {
             if (System.currentTimeMillis() - view.sinceMs() < choice.settledMs()) {
                 throw stays("it has not been there for long");
             }
-            List<ResolvedSpec.Nic> nat = vm.spec().networks().stream().filter(nic -> nic.bridge() == null && !choice.breaks()).toList();
+            List<ResolvedSpec.Nic> nat = vm.spec().networks().stream()
+                    .filter(nic -> nic.bridge() == null && !choice.breaks())
+                    .toList();
             if (nat.stream().anyMatch(nic -> !nic.ports().isEmpty())) {
                 throw stays("it is reached at ports of its host");
             }
-            return hosts.<DeviceReports>ask(host, LOOK_TIMEOUT, "measuring " + name, told -> new GuestRequest.LookAtDevices(name, told))
+            return hosts.<DeviceReports>ask(
+                            host, LOOK_TIMEOUT, "measuring " + name, told -> new GuestRequest.LookAtDevices(name, told))
                     .thenApply(devices -> {
                         if (!nat.isEmpty() && !devices.hasNoConnections()) {
                             throw stays("it may have connections that a move would break");
                         }
-                        return new Candidate(Demand.of(picture, vm, view.hypervisor().split("/", 2)[0]), host, devices.ownBytes());
+                        return new Candidate(
+                                Demand.of(picture, vm, view.hypervisor().split("/", 2)[0]), host, devices.ownBytes());
                     });
         });
     }

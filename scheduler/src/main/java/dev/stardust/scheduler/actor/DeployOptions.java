@@ -15,8 +15,9 @@ import java.util.TreeSet;
  * @param revision the file, for the deployment's history; or null
  * @param plan the {@link DeploymentPlan#id} of what alone may be done, or null
  */
-public record DeployOptions(boolean prune, Set<String> freshDisks, boolean back, Update update, Revision revision, String plan) {
- /** Nothing is stopped and nothing is lost. */
+public record DeployOptions(
+        boolean prune, Set<String> freshDisks, boolean back, Update update, Revision revision, String plan) {
+    /** Nothing is stopped and nothing is lost. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
     /** Of no file in particular. */

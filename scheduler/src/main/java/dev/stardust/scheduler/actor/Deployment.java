@@ -1,10 +1,6 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.membership.Hosts;
-import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.VmView;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -13,16 +9,20 @@ import dev.stardust.scheduler.actor.DeploymentSteps.Order;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -81,7 +81,8 @@ final class Deployment {
             }
         }
         for (Order order : orders) {
-            gated(order).whenComplete((reply, failure) -> answered(
+            gated(order)
+                    .whenComplete((reply, failure) -> answered(
                             order,
                             failure == null
                                     ? reply
@@ -100,15 +101,20 @@ final class Deployment {
     /** Under an update a VM that was started counts once it is well. */
     private CompletionStage<VmReply> gated(Order order) {
         Step step = order.step();
-        if (plan.update() == null || (order.verb() != DeploymentSteps.Verb.START && order.verb() != DeploymentSteps.Verb.RUN_AS)) {
+        if (plan.update() == null
+                || (order.verb() != DeploymentSteps.Verb.START && order.verb() != DeploymentSteps.Verb.RUN_AS)) {
             return carryOut(order);
         }
-        return look(step).thenCompose(before -> carryOut(order).thenCompose(reply -> look(step).thenCompose(after -> {
-            boolean untouched = step.change().kind() == VmChange.Kind.SAME && before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
-            return !reply.ok() || untouched
-                    ? CompletableFuture.completedStage(reply)
-                    : watch(step, new HealthGate(plan.update(), step.entry().spec(), nowMs()));
-        })));
+        return look(step).thenCompose(before -> carryOut(order)
+                .thenCompose(reply -> look(step).thenCompose(after -> {
+                    boolean untouched = step.change().kind() == VmChange.Kind.SAME
+                            && before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
+                    return !reply.ok() || untouched
+                            ? CompletableFuture.completedStage(reply)
+                            : watch(
+                                    step,
+                                    new HealthGate(plan.update(), step.entry().spec(), nowMs()));
+                })));
     }
 
     private CompletionStage<VmReply> watch(Step step, HealthGate gate) {
@@ -118,7 +124,8 @@ final class Deployment {
     }
 
     private CompletionStage<Optional<VmView>> look(Step step) {
-        return hosts.look(catalog.now().placements().getOrDefault(step.vm(), step.place()).host(), step.vm());
+        return hosts.look(
+                catalog.now().placements().getOrDefault(step.vm(), step.place()).host(), step.vm());
     }
 
     private static long nowMs() {
@@ -129,8 +136,9 @@ final class Deployment {
         Step step = order.step();
         return switch (order.verb()) {
             case START -> start(step);
-            case BACK -> catalog.change("taking a change back", step::takeBack)
-                    .thenCompose(back -> where(step, place -> runAs(step, step.before(), false, place)));
+            case BACK ->
+                catalog.change("taking a change back", step::takeBack)
+                        .thenCompose(back -> where(step, place -> runAs(step, step.before(), false, place)));
             case REMOVE -> act(step.vm(), step.place(), HostActor.Verb.REMOVE);
             case STOP ->
                 where(step, place -> act(step.vm(), place, HostActor.Verb.END))
@@ -161,7 +169,11 @@ final class Deployment {
 
     private CompletionStage<VmReply> runAs(Step step, VmEntry entry, boolean freshDisks, Placement place) {
         boolean anew = step.change().differences().contains(DeploymentPlan.RESTART);
-        return hosts.tell(place.host(), step.vm(), startTimeout, told -> new HostActor.RunAs(step.vm(), entry.spec(), freshDisks, anew, told));
+        return hosts.tell(
+                place.host(),
+                step.vm(),
+                startTimeout,
+                told -> new HostActor.RunAs(step.vm(), entry.spec(), freshDisks, anew, told));
     }
 
     private CompletionStage<VmReply> act(String vm, Placement place, HostActor.Verb verb) {

@@ -1,14 +1,6 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.Arrays;
-import java.util.Comparator;
-import dev.stardust.scheduler.placement.ImageHosts;
-import dev.stardust.vm.catalog.Json;
-import java.util.Objects;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Revision;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.vm.spec.Update;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -17,17 +9,25 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.ImageHosts;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -68,7 +68,8 @@ public final class DeploymentPlan {
         /** Writes down what it was before, if it is still where it was. */
         Change<Boolean> takeBack(Picture now) {
             boolean there = place.equals(now.placements().get(vm()));
-            return new Change<>(List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(before) : List.of(), there);
+            return new Change<>(
+                    List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(before) : List.of(), there);
         }
 
         /** A guard holds only for the worker that it was written for. */
@@ -110,23 +111,31 @@ public final class DeploymentPlan {
             picture.requireUpgraded();
         }
         if (options.plan() != null && !options.plan().equals(plan.id())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "the cluster has changed since plan " + options.plan() + " was made: plan again");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "the cluster has changed since plan " + options.plan() + " was made: plan again");
         }
         return plan;
     }
 
     private static boolean isLookedAfter(VmEntry vm) {
-        return vm.rules() != null || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
+        return vm.rules() != null
+                || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
     }
 
     /** One that is over its quota already may stay so, and shrink. */
     private void requireQuota() {
         picture.find(Kind.QUOTAS, deployment).ifPresent(quota -> {
-            List<VmEntry> had = steps.stream().map(Step::before).filter(Objects::nonNull).toList();
+            List<VmEntry> had =
+                    steps.stream().map(Step::before).filter(Objects::nonNull).toList();
             long mib = memoryMib(steps.stream().map(Step::entry).toList());
-            if ((quota.vms() > 0 && steps.size() > Math.max(quota.vms(), had.size())) || (quota.memoryMib() > 0 && mib > Math.max(quota.memoryMib(), memoryMib(had)))) {
-                throw new ClusterException(ErrorCode.REFUSED, "deployment " + deployment + " would have " + steps.size() + " VMs with " + mib
-                        + " MiB, those at rest included, which is over its quota: see 'stardust deployment quota " + deployment + "'");
+            if ((quota.vms() > 0 && steps.size() > Math.max(quota.vms(), had.size()))
+                    || (quota.memoryMib() > 0 && mib > Math.max(quota.memoryMib(), memoryMib(had)))) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "deployment " + deployment + " would have " + steps.size() + " VMs with " + mib
+                                + " MiB, those at rest included, which is over its quota: see 'stardust deployment quota "
+                                + deployment + "'");
             }
         });
     }
@@ -137,7 +146,10 @@ public final class DeploymentPlan {
 
     /** Names what is done: the same for plans that do the same to the same VMs. */
     public String id() {
-        String told = steps.stream().map(step -> Json.write(List.of(step.change(), step.entry().spec(), step.entry().ruled()))).collect(Collectors.joining());
+        String told = steps.stream()
+                .map(step -> Json.write(
+                        List.of(step.change(), step.entry().spec(), step.entry().ruled())))
+                .collect(Collectors.joining());
         return Sha256.of(deployment + told).substring(0, ID_DIGITS);
     }
 
@@ -177,14 +189,22 @@ public final class DeploymentPlan {
         requireItsFolders(wanted, before, place);
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         // What went back to a snapshot has other disks than its image's, and keeps them.
-        boolean renewed = options.update() != null && options.update().freshDisks() && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
+        boolean renewed = options.update() != null
+                && options.update().freshDisks()
+                && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
         if (renewed || options.freshDisks().contains(name)) {
             VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
             requireOwnVolumes(fresh, before);
             return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
         }
         if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
-            return same(before, before.labelled(wanted.labels()).scheduled(wanted.snapshots()).under(wanted.rules()), place, older);
+            return same(
+                    before,
+                    before.labelled(wanted.labels())
+                            .scheduled(wanted.snapshots())
+                            .under(wanted.rules()),
+                    place,
+                    older);
         }
         if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
             throw new ClusterException(
@@ -334,9 +354,12 @@ public final class DeploymentPlan {
 
     private Demand demand(Step step, ImageHosts holders) {
         VmEntry vm = step.entry();
-        Set<String> itsVolumes = vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet());
+        Set<String> itsVolumes =
+                vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet());
         if (step.before() == null) {
-            return Demand.of(picture, vm, vm.spec().needs()).bound(vm.host(), itsVolumes).liking(holders.of(vm));
+            return Demand.of(picture, vm, vm.spec().needs())
+                    .bound(vm.host(), itsVolumes)
+                    .liking(holders.of(vm));
         }
         return new Demand(
                 step.vm(),
@@ -389,11 +412,15 @@ public final class DeploymentPlan {
             then.add(Kind.VOLUMES.put(name, volume));
         });
         if (!deployment.isEmpty()) {
-            then.add(Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
+            then.add(
+                    Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
         }
         revision().ifPresent(number -> {
             then.add(Kind.REVISIONS.put(Revision.name(deployment, number), options.revision()));
-            Revision.all(picture, deployment).headMap(number - REVISIONS, true).keySet().forEach(old -> then.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
+            Revision.all(picture, deployment)
+                    .headMap(number - REVISIONS, true)
+                    .keySet()
+                    .forEach(old -> then.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
         });
         return new Change<>(when, then, this);
     }
@@ -405,7 +432,9 @@ public final class DeploymentPlan {
             return Optional.empty();
         }
         Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
-        boolean again = last != null && Arrays.equals(last.getValue().packed(), file.packed()) && last.getValue().counts().equals(file.counts());
+        boolean again = last != null
+                && Arrays.equals(last.getValue().packed(), file.packed())
+                && last.getValue().counts().equals(file.counts());
         return again ? Optional.empty() : Optional.of(last == null ? 1 : last.getKey() + 1);
     }
 
@@ -416,13 +445,13 @@ public final class DeploymentPlan {
             if (step.before() == null) {
                 gone.add(Kind.VMS.delete(step.vm()));
                 gone.add(Kind.PLACEMENTS.delete(step.vm()));
- gone.add(Kind.GUARDS.delete(step.vm()));
+                gone.add(Kind.GUARDS.delete(step.vm()));
             }
         }
         if (!deployment.isEmpty() && steps.stream().allMatch(step -> step.before() == null)) {
             gone.add(Kind.DEPLOYMENTS.delete(deployment));
- }
- revision().ifPresent(number -> gone.add(Kind.REVISIONS.delete(Revision.name(deployment, number))));
+        }
+        revision().ifPresent(number -> gone.add(Kind.REVISIONS.delete(Revision.name(deployment, number))));
         return new Change<>(List.of(), gone, this);
     }
 

@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.ArrayDeque;
-import java.util.Deque;
-import dev.stardust.vm.spec.Update;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.spec.Update;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -31,10 +31,10 @@ final class DeploymentSteps {
         /** Let a VM run as its spec says, whatever it does now. */
         RUN_AS,
         /** Let a VM end in good order. */
- STOP,
- /** Let a VM run as it did before. */
- BACK
- }
+        STOP,
+        /** Let a VM run as it did before. */
+        BACK
+    }
 
     /** Something that a host is told. */
     record Order(Verb verb, DeploymentPlan.Step step) {}
@@ -43,10 +43,10 @@ final class DeploymentSteps {
         STARTING,
         REMOVING,
         CHANGING,
- /** VMs that the file has no more are stopped once the others are well. */
- STOPPING,
- GOING_BACK,
- /** The registry is to forget the new VMs. */
+        /** VMs that the file has no more are stopped once the others are well. */
+        STOPPING,
+        GOING_BACK,
+        /** The registry is to forget the new VMs. */
         UNDOING,
         ENDED
     }
@@ -104,11 +104,20 @@ final class DeploymentSteps {
         }
         return switch (phase) {
             case REMOVING -> order(Map.of(VmChange.Kind.NEW, Verb.REMOVE));
-            case CHANGING -> order(update == null
-                    ? Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS, VmChange.Kind.STOP, Verb.STOP)
-                    : Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS));
+            case CHANGING ->
+                order(
+                        update == null
+                                ? Map.of(
+                                        VmChange.Kind.SAME,
+                                        Verb.RUN_AS,
+                                        VmChange.Kind.RESTART,
+                                        Verb.RUN_AS,
+                                        VmChange.Kind.STOP,
+                                        Verb.STOP)
+                                : Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS));
             case STOPPING -> order(update == null ? Map.of() : Map.of(VmChange.Kind.STOP, Verb.STOP));
-            case GOING_BACK -> order(changed.stream().map(step -> new Order(Verb.BACK, step)).toList());
+            case GOING_BACK ->
+                order(changed.stream().map(step -> new Order(Verb.BACK, step)).toList());
             case STARTING, UNDOING, ENDED -> List.of();
         };
     }

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.function.BiConsumer;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
@@ -18,7 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /** On the leader: carries out the {@link DrainPlan} of each host that is drained, a few VMs at a time. */
@@ -75,7 +74,9 @@ final class Drains {
         for (Step step : next) {
             Placement from = picture.placed(step.vm());
             triedMs.put(Map.entry(step.vm(), from), nowMs);
-            move.accept(new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch()), "since " + picture.hostName(host) + " is drained");
+            move.accept(
+                    new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch()),
+                    "since " + picture.hostName(host) + " is drained");
         }
     }
 }

@@ -1,28 +1,33 @@
 package dev.stardust.scheduler.actor;
 
-import org.apache.pekko.actor.typed.ActorRef;
-import dev.stardust.cluster.registry.Change;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
 import java.util.List;
-import dev.stardust.vm.catalog.Picture;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.apache.pekko.actor.typed.ActorRef;
+
 /** Give the guarded VMs of dead hosts to others, which start them when they see it. */
 record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
     /** Whether there is any to give. */
     static boolean isDue(Picture picture) {
         return picture.living().size() < picture.hosts().size()
-                && FailoverPlan.of(picture, Instant.now()).stream().anyMatch(step -> !step.to().isEmpty());
+                && FailoverPlan.of(picture, Instant.now()).stream()
+                        .anyMatch(step -> !step.to().isEmpty());
     }
 
     @Override
     public WishPlan plan(Picture picture) {
-        Change<List<FailoverPlan.Step>> change = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.now()), term);
+        Change<List<FailoverPlan.Step>> change =
+                FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.now()), term);
         // It waits for no deployment: what that does on a dead host is in vain.
         return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
-            change.answer().forEach(step -> events.add("vm", step.vm(), "given to " + picture.hostName(step.to()) + ": " + step.words()));
+            change.answer()
+                    .forEach(step -> events.add(
+                            "vm", step.vm(), "given to " + picture.hostName(step.to()) + ": " + step.words()));
             return CompletableFuture.completedStage(null);
         });
     }

@@ -1,13 +1,14 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Optional;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Update;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
 /** Whether a VM that an update has started is well: a plain state machine. Times are of any clock that never goes back. */
 final class HealthGate {
     private static final long NOT_YET = Long.MAX_VALUE;
@@ -29,7 +30,8 @@ final class HealthGate {
      * @param view null if its host says nothing of it
      */
     Optional<VmReply> sees(VmView view, long nowMs) {
-        if (view != null && (view.restarts() > 0 || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
+        if (view != null
+                && (view.restarts() > 0 || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
             return failed("it has ended" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
         }
         if (view != null && view.guest().health().equals("unhealthy")) {
@@ -39,7 +41,9 @@ final class HealthGate {
         if (wellSinceMs == NOT_YET) {
             return nowMs < deadlineMs ? Optional.empty() : failed("it is not well after " + update.deadlineS() + " s");
         }
-        return nowMs - wellSinceMs < TimeUnit.SECONDS.toMillis(update.healthyS()) ? Optional.empty() : Optional.of(VmReply.done(spec.name()));
+        return nowMs - wellSinceMs < TimeUnit.SECONDS.toMillis(update.healthyS())
+                ? Optional.empty()
+                : Optional.of(VmReply.done(spec.name()));
     }
 
     private boolean isWell(VmView view) {

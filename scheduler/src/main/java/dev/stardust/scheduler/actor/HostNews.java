@@ -1,10 +1,11 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.event.EventLog;
-import java.util.HashMap;
 import dev.stardust.vm.catalog.HostState;
-import java.util.Map;
 import dev.stardust.vm.catalog.Picture;
+import java.util.HashMap;
+import java.util.Map;
+
 /** Notes as events which hosts have come and gone, while this node leads. */
 final class HostNews {
     private final EventLog events;

@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -9,8 +7,10 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
@@ -62,7 +62,8 @@ public record Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> repl
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
         target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
-            throw new ClusterException(ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
         });
         int needMib = picture.costMib(vm, target.id());
         if (target.freeMib() < needMib) {
@@ -76,7 +77,12 @@ public record Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> repl
         List<Op> book = List.of(
                 new Op.LeaseRenew(lease, BOOKED_MS),
                 new Op.Put(Kind.BOOKINGS.key(name), Kind.BOOKINGS.write(booking), lease),
-                Kind.ARRIVALS.put(name, new ArrivalEntry(attempt.epoch() + 1, "it was moved from " + picture.hostName(attempt.source()) + ", " + (why == null ? "as somebody asked" : why))));
+                Kind.ARRIVALS.put(
+                        name,
+                        new ArrivalEntry(
+                                attempt.epoch() + 1,
+                                "it was moved from " + picture.hostName(attempt.source()) + ", "
+                                        + (why == null ? "as somebody asked" : why))));
         return new WishPlan(
                 Set.of(name),
                 List.of(),

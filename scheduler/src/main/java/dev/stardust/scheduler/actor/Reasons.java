@@ -1,22 +1,23 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.ClusterSetting;
-import java.util.stream.Collectors;
+import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
-import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.HostView;
-import java.time.Instant;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.spec.Rules;
 import java.util.TreeMap;
-import dev.stardust.vm.catalog.VmEntry;
+import java.util.stream.Collectors;
+
 /** Why a VM is where it is, and what the cluster would do with it, in words. Pure. */
 public record Reasons(Picture picture, String name) {
     private VmEntry vm() {
@@ -49,7 +50,8 @@ public record Reasons(Picture picture, String name) {
                 why.add("had the most of the labels " + rules.prefer());
             }
             String best = rules.with() != null ? "that of " + rules.with() + ", or else the emptiest" : "the emptiest";
-            return "its host was " + best + " of those that had room" + why.stream().map(one -> " and " + one).collect(Collectors.joining());
+            return "its host was " + best + " of those that had room"
+                    + why.stream().map(one -> " and " + one).collect(Collectors.joining());
         });
     }
 
@@ -59,23 +61,33 @@ public record Reasons(Picture picture, String name) {
                 .filter(step -> step.vm().equals(name) && step.to().isEmpty())
                 .map(FailoverPlan.Step::words)
                 .findFirst();
-        boolean guarded = picture.find(Kind.GUARDS, name).filter(guard -> guard.place().equals(place())).isPresent();
+        boolean guarded = picture.find(Kind.GUARDS, name)
+                .filter(guard -> guard.place().equals(place()))
+                .isPresent();
         return waits.or(() -> vm().boundBy())
-                .or(() -> Optional.of("it is not to run, or has only just started").filter(why -> !guarded))
-                .or(() -> Optional.of(voters < Fence.LEAST_VOTERS
-                                ? "that takes " + Fence.LEAST_VOTERS + " hosts"
-                                : "its node was stopped, or has only just started")
-                        .filter(why -> !picture.find(Kind.FENCED, place().host()).orElse(false)))
+                .or(() -> Optional.of("it is not to run, or has only just started")
+                        .filter(why -> !guarded))
+                .or(() -> Optional.of(
+                                voters < Fence.LEAST_VOTERS
+                                        ? "that takes " + Fence.LEAST_VOTERS + " hosts"
+                                        : "its node was stopped, or has only just started")
+                        .filter(why ->
+                                !picture.find(Kind.FENCED, place().host()).orElse(false)))
                 .map(why -> "no other host starts it: " + why)
-                .orElse("another host starts it, from " + (vm().ruled().from() == Rules.Origin.SNAPSHOT
-                        ? "its latest snapshot"
-                        : "its images" + (vm().spec().extras().volumes().isEmpty() ? "" : " and the copies of its volumes")));
+                .orElse("another host starts it, from "
+                        + (vm().ruled().from() == Rules.Origin.SNAPSHOT
+                                ? "its latest snapshot"
+                                : "its images"
+                                        + (vm().spec().extras().volumes().isEmpty()
+                                                ? ""
+                                                : " and the copies of its volumes")));
     }
 
     /** Whether it is moved for balance. */
     public String balance() {
         return Balance.fixedBy(picture, vm())
-                .or(() -> Optional.of("'cluster set rebalance' is off").filter(why -> !ClusterSetting.REBALANCE.isOn(picture)))
+                .or(() -> Optional.of("'cluster set rebalance' is off")
+                        .filter(why -> !ClusterSetting.REBALANCE.isOn(picture)))
                 .map(why -> "it stays: " + why)
                 .orElse("it may be moved: see 'stardust rebalance --dry-run'");
     }
@@ -86,7 +98,9 @@ public record Reasons(Picture picture, String name) {
         Map<String, String> all = new TreeMap<>();
         HostView.of(picture).stream()
                 .filter(host -> !host.id().equals(place().host()))
-                .forEach(host -> all.put(host.name(), host.obstacle(demand).orElse("has room: " + Math.round(100 * host.load()) + " % full")));
+                .forEach(host -> all.put(
+                        host.name(),
+                        host.obstacle(demand).orElse("has room: " + Math.round(100 * host.load()) + " % full")));
         return all;
     }
 }

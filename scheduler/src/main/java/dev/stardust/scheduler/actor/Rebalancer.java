@@ -1,20 +1,21 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.migration.core.Attempt;
-import java.util.function.BiConsumer;
+import dev.stardust.scheduler.placement.RebalancePlan;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.Picture;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.vm.actor.HostDesk;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.scheduler.placement.RebalancePlan;
-import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.UUID;
+
 /** On the leader: has VMs moved for balance, two at a time, while no others move. */
 final class Rebalancer {
     private static final Logger LOG = LoggerFactory.getLogger(Rebalancer.class);
@@ -42,7 +43,9 @@ final class Rebalancer {
     void tick() {
         Picture picture = catalog.now();
         long nowMs = nowMs();
-        if ((restsUntilMs != 0 && nowMs < restsUntilMs) || !ClusterSetting.REBALANCE.isOn(picture) || !isCalm(picture)) {
+        if ((restsUntilMs != 0 && nowMs < restsUntilMs)
+                || !ClusterSetting.REBALANCE.isOn(picture)
+                || !isCalm(picture)) {
             return;
         }
         long afterMs = ClusterSetting.REBALANCE_AFTER.ms(picture);
@@ -54,7 +57,14 @@ final class Rebalancer {
                     restsUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, LONGEST_REST_MS) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
                         triedMs.put(step.vm(), nowMs);
-                        move.accept(new Attempt(UUID.randomUUID().toString(), step.vm(), step.from(), step.to(), picture.placed(step.vm()).epoch()), "for balance: " + step.why());
+                        move.accept(
+                                new Attempt(
+                                        UUID.randomUUID().toString(),
+                                        step.vm(),
+                                        step.from(),
+                                        step.to(),
+                                        picture.placed(step.vm()).epoch()),
+                                "for balance: " + step.why());
                     }
                 })
                 .exceptionally(failure -> {
@@ -66,7 +76,8 @@ final class Rebalancer {
     private static boolean isCalm(Picture picture) {
         return picture.living().size() > 1
                 && picture.living().stream().allMatch(picture::isUpgraded)
-                && picture.vms().keySet().stream().allMatch(vm -> picture.goingTo(vm).isEmpty());
+                && picture.vms().keySet().stream()
+                        .allMatch(vm -> picture.goingTo(vm).isEmpty());
     }
 
     private static long nowMs() {

@@ -1,12 +1,11 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.cluster.registry.Op;
-import java.util.stream.Stream;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
@@ -21,6 +20,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -111,14 +111,14 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
             if (!place.equals(picture.placements().get(vm))) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " was moved meanwhile: try again");
             }
-            return new Change<>(
-                    List.of(picture.unchanged(Kind.PLACEMENTS, vm)),
-                    forgetting(vm), null);
+            return new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, vm)), forgetting(vm), null);
         });
     }
 
     /** Deletes all that the registry has of a VM. */
     static List<Op> forgetting(String vm) {
-        return Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.MIGRATIONS, Kind.BOOKINGS, Kind.GUARDS, Kind.ARRIVALS).map(kind -> kind.delete(vm)).toList();
+        return Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.MIGRATIONS, Kind.BOOKINGS, Kind.GUARDS, Kind.ARRIVALS)
+                .map(kind -> kind.delete(vm))
+                .toList();
     }
 }

@@ -1,22 +1,21 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.migration.core.Attempt;
-import java.util.function.BiConsumer;
-import java.util.Deque;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -24,11 +23,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.Queue;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -47,7 +46,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
     private static final Duration DRAIN_EVERY = Duration.ofSeconds(1);
- private static final Duration WATCH_EVERY = Duration.ofMillis(250);
+    private static final Duration WATCH_EVERY = Duration.ofMillis(250);
     private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
     /** Wishes of which it is known what became of them. */
@@ -145,9 +144,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Set<PassingVms.Ended> over = Set.of();
 
     private Scheduler(ActorContext<Command> context, Catalog catalog, Hosts hosts, EventLog events) {
- super(context);
- this.events = events;
- news = new HostNews(events);
+        super(context);
+        this.events = events;
+        news = new HostNews(events);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
@@ -169,7 +168,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             timers.startTimerWithFixedDelay(new Tidy(), TIDY_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
             timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
- return new Scheduler(context, catalog, hosts, events);
+            return new Scheduler(context, catalog, hosts, events);
         }));
     }
 
@@ -184,7 +183,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Due.class, this::onDue)
                 .onMessage(Tidy.class, this::onTidy)
                 .onMessage(Drain.class, this::onDrain)
-.onMessage(Watch.class, this::onWatch)
+                .onMessage(Watch.class, this::onWatch)
                 .onMessage(Ended.class, this::onEnded)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
@@ -245,7 +244,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 return this;
             }
             if (Failover.isDue(picture)) {
-                queue.addFirst(new Failover(term.getAsLong(), events, getContext().getSystem().ignoreRef()));
+                queue.addFirst(new Failover(
+                        term.getAsLong(), events, getContext().getSystem().ignoreRef()));
                 return decideNext();
             }
         } catch (ClusterException e) {
@@ -292,7 +292,10 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
         ActorRef<Command> self = getContext().getSelf();
         if (m.wish() instanceof Move move && move.why() != null) {
-            events.add("vm", move.attempt().vm(), "moves to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
+            events.add(
+                    "vm",
+                    move.attempt().vm(),
+                    "moves to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
         }
         busy.put(m.id(), m.plan().vms());
         note(m.id(), Progress.soFar(0, m.plan().changes().size()));

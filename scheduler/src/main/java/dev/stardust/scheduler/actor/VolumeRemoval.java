@@ -46,7 +46,8 @@ public final class VolumeRemoval {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "volume " + name + " was emptied, and has a VM again meanwhile");
             }
-            return new Change<>(List.of(unchanged), List.of(Kind.VOLUMES.delete(name), Kind.REPLICAS.delete(name)), name);
+            return new Change<>(
+                    List.of(unchanged), List.of(Kind.VOLUMES.delete(name), Kind.REPLICAS.delete(name)), name);
         });
     }
 

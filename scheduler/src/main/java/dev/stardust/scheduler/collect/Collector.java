@@ -1,33 +1,34 @@
 package dev.stardust.scheduler.collect;
 
-import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.protocol.Daemons;
-import java.time.Duration;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.event.EventLog;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.cluster.membership.Hosts;
-import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.scheduler.collect.HostCollection.Answer;
+import dev.stardust.scheduler.collect.HostCollection.Step;
+import dev.stardust.scheduler.collect.HostCollection.Verb;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
-import java.util.concurrent.ScheduledExecutorService;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import dev.stardust.cluster.registry.WatchEvent;
-import dev.stardust.scheduler.collect.HostCollection.Verb;
-import dev.stardust.scheduler.collect.HostCollection.Step;
-import dev.stardust.scheduler.collect.HostCollection.Answer;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /** Leads collections: when somebody asks, and on the leader a while after something was removed. */
 public final class Collector implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Collector.class);
@@ -55,7 +56,11 @@ public final class Collector implements AutoCloseable {
         this.hosts = hosts;
         this.events = events;
         watch = registry.watch("", event -> {
-            String key = event instanceof WatchEvent.Deleted gone ? gone.key() : event instanceof WatchEvent.Written written ? written.entry().key() : null;
+            String key = event instanceof WatchEvent.Deleted gone
+                    ? gone.key()
+                    : event instanceof WatchEvent.Written written
+                            ? written.entry().key()
+                            : null;
             if (key != null && Roots.mayNameChunks(key)) {
                 removed = true; // Also what is written may take another's place.
             }
@@ -66,7 +71,9 @@ public final class Collector implements AutoCloseable {
     private void look() {
         Picture picture = catalog.now();
         long afterMs = ClusterSetting.COLLECT_AFTER.ms(picture);
-        if (!removed || catalog.leaderTerm().isEmpty() || !ClusterSetting.COLLECT.isOn(picture)
+        if (!removed
+                || catalog.leaderTerm().isEmpty()
+                || !ClusterSetting.COLLECT.isOn(picture)
                 || System.nanoTime() - quietSinceNs < TimeUnit.MILLISECONDS.toNanos(afterMs)) {
             return;
         }
@@ -110,11 +117,15 @@ public final class Collector implements AutoCloseable {
     private static void requireAll(Picture picture) {
         picture.hosts().forEach((host, entry) -> {
             if (!picture.living().contains(host)) {
-                throw new ClusterException(ErrorCode.REFUSED, "host " + entry.name() + " " + picture.stateOf(host).words()
-                        + ", and may need any chunk: start it or 'stardust node rm' it first");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "host " + entry.name() + " " + picture.stateOf(host).words()
+                                + ", and may need any chunk: start it or 'stardust node rm' it first");
             }
             if (entry.level() != HostEntry.LEVEL) {
-                throw new ClusterException(ErrorCode.REFUSED, "host " + entry.name() + " runs another version of Stardust: end the upgrade first");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "host " + entry.name() + " runs another version of Stardust: end the upgrade first");
             }
         });
     }
@@ -138,7 +149,10 @@ public final class Collector implements AutoCloseable {
             for (String host : all) {
                 while (!step(host, Verb.SETTLE, 0, List.of()).done()) {
                     if (System.nanoTime() - endNs > 0) {
-                        throw new ClusterException(ErrorCode.TIMEOUT, "host " + picture.hostName(host) + " has been busy with an import or the like for hours");
+                        throw new ClusterException(
+                                ErrorCode.TIMEOUT,
+                                "host " + picture.hostName(host)
+                                        + " has been busy with an import or the like for hours");
                     }
                     sleep(ASK_AGAIN_MS);
                 }
@@ -146,7 +160,11 @@ public final class Collector implements AutoCloseable {
             List<String> roots = told(all);
             for (String host : all) {
                 for (int from = 0; from < roots.size(); from += HostCollection.PAGE) {
-                    step(host, Verb.KEEP, 0, List.copyOf(roots.subList(from, Math.min(roots.size(), from + HostCollection.PAGE))));
+                    step(
+                            host,
+                            Verb.KEEP,
+                            0,
+                            List.copyOf(roots.subList(from, Math.min(roots.size(), from + HostCollection.PAGE))));
                 }
                 step(host, Verb.MARK, 0, List.of());
             }
@@ -154,7 +172,8 @@ public final class Collector implements AutoCloseable {
             all.forEach(host -> awaited(host, Verb.MARK));
             all.forEach(host -> step(host, Verb.FREE, 0, List.of()));
             Map<String, Long> freed = new TreeMap<>();
-            all.forEach(host -> freed.put(picture.hostName(host), awaited(host, Verb.FREE).freedBytes()));
+            all.forEach(host ->
+                    freed.put(picture.hostName(host), awaited(host, Verb.FREE).freedBytes()));
             return freed;
         }
 
@@ -188,7 +207,12 @@ public final class Collector implements AutoCloseable {
         }
 
         CompletionStage<Answer> ask(String host, Verb verb, int from, List<String> roots) {
-            return hosts.<Step, Answer>ask(host, HostCollection.NAME, STEP_TIMEOUT, "giving space back", told -> new Step(id, verb, from, roots, told));
+            return hosts.<Step, Answer>ask(
+                    host,
+                    HostCollection.NAME,
+                    STEP_TIMEOUT,
+                    "giving space back",
+                    told -> new Step(id, verb, from, roots, told));
         }
     }
 

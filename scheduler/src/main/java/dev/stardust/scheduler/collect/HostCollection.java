@@ -1,27 +1,28 @@
 package dev.stardust.scheduler.collect;
 
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.Marking;
+import dev.stardust.chunk.store.SweepReport;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.vm.actor.LocalRoots;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Roots;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.cluster.protocol.Daemons;
-import java.util.concurrent.ExecutorService;
-import java.io.IOException;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import dev.stardust.vm.actor.LocalRoots;
-import dev.stardust.chunk.store.Marking;
-import java.nio.file.Path;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.Roots;
-import dev.stardust.chunk.store.SweepReport;
-import java.io.UncheckedIOException;
-import dev.stardust.cluster.registry.WatchEvent;
+
 /** A host's part in collections, step by step as {@link Collector} asks. Known as {@code /user/collection}. */
 public final class HostCollection implements AutoCloseable {
     /** The name under which a node spawns it. */
@@ -35,16 +36,16 @@ public final class HostCollection implements AutoCloseable {
         /** From now on all stays that is put, asked for or named. */
         BEGIN,
         /** Work that goes on now is waited for. */
- HOLD,
- /** Done once that has ended. */
+        HOLD,
+        /** Done once that has ended. */
         SETTLE,
         /** Tells what only this host knows to be needed. */
         TELL,
         /** Takes what others have told. */
         KEEP,
         /** Marks all that is needed; is asked again until it is done. */
- MARK,
- /** Frees the rest; likewise. */
+        MARK,
+        /** Frees the rest; likewise. */
         FREE,
         /** It is over, or given up. */
         END
@@ -56,7 +57,8 @@ public final class HostCollection implements AutoCloseable {
      * @param id of the collection
      * @param from number of the first root to tell
      */
-    public record Step(String id, Verb verb, int from, List<String> roots, ActorRef<Answer> replyTo) implements ClusterMessage {}
+    public record Step(String id, Verb verb, int from, List<String> roots, ActorRef<Answer> replyTo)
+            implements ClusterMessage {}
 
     /**
      * What came of it.
@@ -89,7 +91,7 @@ public final class HostCollection implements AutoCloseable {
         private final Registry.Watch watch = registry.watch(events -> events.forEach(this::hear));
         private volatile String spoiled = "";
         private CompletableFuture<Boolean> marked;
- private CompletableFuture<SweepReport> freed;
+        private CompletableFuture<SweepReport> freed;
 
         Run(String id) throws IOException {
             this.id = id;
@@ -98,7 +100,8 @@ public final class HostCollection implements AutoCloseable {
         private synchronized void hear(WatchEvent event) {
             try {
                 // Each batch of a volume's copy is put anew, and a later entry names all that are needed.
-                if (event instanceof WatchEvent.Written written && !written.entry().key().startsWith(Kind.REPLICAS.key(""))) {
+                if (event instanceof WatchEvent.Written written
+                        && !written.entry().key().startsWith(Kind.REPLICAS.key(""))) {
                     all.add(written.entry());
                 } else if (event instanceof WatchEvent.Resync) {
                     spoiled = "it has missed changes of the registry: try again";
@@ -120,8 +123,8 @@ public final class HostCollection implements AutoCloseable {
         }
 
         boolean mark() {
- try {
- read(all);
+            try {
+                read(all);
                 watch.close();
                 Roots needed;
                 synchronized (this) {
@@ -181,7 +184,7 @@ public final class HostCollection implements AutoCloseable {
                 LocalRoots.addTo(run.local, data);
             }
             case HOLD -> run.marking.hold();
- case SETTLE -> {
+            case SETTLE -> {
                 return Answer.of(run.marking.isSettled());
             }
             case TELL -> {
@@ -200,7 +203,9 @@ public final class HostCollection implements AutoCloseable {
             case FREE -> {
                 Run now = run;
                 run.freed = run.freed == null ? run.marked.thenApplyAsync(marked -> now.free(), freeing) : run.freed;
-                return run.freed.isDone() ? new Answer(true, List.of(), run.freed.join().freedBytes(), "") : Answer.of(false);
+                return run.freed.isDone()
+                        ? new Answer(true, List.of(), run.freed.join().freedBytes(), "")
+                        : Answer.of(false);
             }
             case END -> end();
         }

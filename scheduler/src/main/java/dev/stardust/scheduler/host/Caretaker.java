@@ -1,34 +1,35 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import java.util.stream.Collectors;
+import dev.stardust.scheduler.placement.GuardPlan;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.cluster.protocol.Daemons;
-import java.time.Duration;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.event.EventLog;
-import dev.stardust.scheduler.placement.GuardPlan;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.stardust.vm.catalog.Picture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.Set;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import java.util.function.Supplier;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.spec.VolumeMount;
+
 /** Keeps what a host has and what the registry says of it alike: the thread around {@link GuardPlan}. */
 public final class Caretaker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Caretaker.class);
@@ -70,15 +71,28 @@ public final class Caretaker implements AutoCloseable {
         GuardPlan.due(picture, host, views.keySet()).forEach(vm -> once(vm, () -> start(picture, vm)));
         strays(picture, views);
         if (!GuardPlan.guards(picture, host, views).then().isEmpty()) {
-            catalog.change("guarding VMs", now -> GuardPlan.guards(now, host, views)).toCompletableFuture().join();
+            catalog.change("guarding VMs", now -> GuardPlan.guards(now, host, views))
+                    .toCompletableFuture()
+                    .join();
         }
         boolean any = picture.placements().entrySet().stream()
-                .anyMatch(placed -> placed.getValue().host().equals(host) && picture.find(Kind.VMS, placed.getKey()).filter(VmEntry::failsOver).isPresent());
+                .anyMatch(placed -> placed.getValue().host().equals(host)
+                        && picture.find(Kind.VMS, placed.getKey())
+                                .filter(VmEntry::failsOver)
+                                .isPresent());
         settled = any || !suspects.isEmpty() || !leftBehind(picture).isEmpty() ? null : picture;
     }
 
     private CompletionStage<?> start(Picture picture, String vm) {
-        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.StartVm(vm, picture.vms().get(vm).spec(), picture.placed(vm).epoch(), told))
+        return hosts.tell(
+                        host,
+                        vm,
+                        ACT_TIMEOUT,
+                        told -> new HostActor.StartVm(
+                                vm,
+                                picture.vms().get(vm).spec(),
+                                picture.placed(vm).epoch(),
+                                told))
                 .thenAccept(VmReply::orThrow);
     }
 
@@ -90,9 +104,10 @@ public final class Caretaker implements AutoCloseable {
                 .collect(Collectors.toMap(VmView::name, VmView::sinceMs));
         for (VmView view : views.values()) {
             if (suspects.containsKey(view.name()) && suspects.get(view.name()).equals(before.get(view.name()))) {
-                once(view.name(), () -> catalog.current().thenCompose(now -> GuardPlan.isStray(now, host, view)
-                        ? evict(now, view.name())
-                        : CompletableFuture.completedStage(null)));
+                once(view.name(), () -> catalog.current()
+                        .thenCompose(now -> GuardPlan.isStray(now, host, view)
+                                ? evict(now, view.name())
+                                : CompletableFuture.completedStage(null)));
             }
         }
         leftBehind(picture).stream().filter(vm -> !views.containsKey(vm)).forEach(vm -> once(vm, () -> forget(vm)));
@@ -110,16 +125,23 @@ public final class Caretaker implements AutoCloseable {
         CompletionStage<List<VolumeMount>> kept = !leftBehind(picture).contains(vm)
                 ? CompletableFuture.completedStage(List.of())
                 : act(vm, HostActor.Verb.STOP)
-                        .thenCompose(stopped -> catalog.holding(() -> new SnapshotDesk(catalog, hosts).keepLeftBehind(picture, host, vm)))
+                        .thenCompose(stopped -> catalog.holding(
+                                () -> new SnapshotDesk(catalog, hosts).keepLeftBehind(picture, host, vm)))
                         .thenApply(snapshot -> {
-                            snapshot.ifPresent(made -> events.add("vm", vm, "what it left on this host is kept as snapshot " + made.getKey()));
-                            return snapshot.map(made -> made.getValue().spec().extras().volumes()).orElse(List.of());
+                            snapshot.ifPresent(made -> events.add(
+                                    "vm", vm, "what it left on this host is kept as snapshot " + made.getKey()));
+                            return snapshot.map(made ->
+                                            made.getValue().spec().extras().volumes())
+                                    .orElse(List.of());
                         });
         return kept.thenCompose(volumes -> {
             CompletionStage<?> gone = act(vm, HostActor.Verb.REMOVE);
             for (VolumeMount volume : volumes) {
-                if (picture.find(Kind.VOLUMES, volume.name()).filter(entry -> entry.host().equals(host)).isEmpty()) {
-                    gone = gone.thenCompose(done -> hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told)));
+                if (picture.find(Kind.VOLUMES, volume.name())
+                        .filter(entry -> entry.host().equals(host))
+                        .isEmpty()) {
+                    gone = gone.thenCompose(done ->
+                            hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told)));
                 }
             }
             return gone.thenRun(() -> events.add("vm", vm, "removed from this host, whose it is no more"));
@@ -129,24 +151,34 @@ public final class Caretaker implements AutoCloseable {
     /** A host that is still taking stock refuses: its silence does not say that it has nothing. */
     private CompletionStage<?> forget(String vm) {
         return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.STOP, told))
-                .thenCompose(reply -> catalog.change("forgetting " + vm, picture -> new Change<>(
-                        List.of(), reply.code() == ErrorCode.NOT_FOUND ? List.of(Kind.LEFT_BEHIND.delete(host + "/" + vm)) : List.of(), null)));
+                .thenCompose(reply -> catalog.change(
+                        "forgetting " + vm,
+                        picture -> new Change<>(
+                                List.of(),
+                                reply.code() == ErrorCode.NOT_FOUND
+                                        ? List.of(Kind.LEFT_BEHIND.delete(host + "/" + vm))
+                                        : List.of(),
+                                null)));
     }
 
     private CompletionStage<Void> act(String vm, HostActor.Verb verb) {
-        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.Act(vm, verb, told)).thenAccept(VmReply::orThrow);
+        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.Act(vm, verb, told))
+                .thenAccept(VmReply::orThrow);
     }
 
     private void once(String vm, Supplier<CompletionStage<?>> work) {
         if (busy.add(vm)) {
-            CompletableFuture.completedStage(null).thenCompose(begun -> work.get()).whenComplete((done, failure) -> {
-                if (failure == null) {
-                    busy.remove(vm);
-                } else {
-                    LOG.info("VM {} is looked after later: {}", vm, Causes.text(failure));
-                    CompletableFuture.delayedExecutor(AGAIN.toMillis(), TimeUnit.MILLISECONDS).execute(() -> busy.remove(vm));
-                }
-            });
+            CompletableFuture.completedStage(null)
+                    .thenCompose(begun -> work.get())
+                    .whenComplete((done, failure) -> {
+                        if (failure == null) {
+                            busy.remove(vm);
+                        } else {
+                            LOG.info("VM {} is looked after later: {}", vm, Causes.text(failure));
+                            CompletableFuture.delayedExecutor(AGAIN.toMillis(), TimeUnit.MILLISECONDS)
+                                    .execute(() -> busy.remove(vm));
+                        }
+                    });
         }
     }
 

@@ -1,22 +1,23 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.vm.actor.Care;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.vm.catalog.Kind;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.spec.Rules;
-import java.util.function.Supplier;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.Care;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
 /**
  * The rules of a host's VMs as the registry has them.
  *
@@ -26,7 +27,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     /** The VM's entry, if it is the one that is here, or on its way to here. */
     private Optional<VmEntry> entry(VmRecord vm) {
         Picture picture = catalog.now();
-        return vm.state() == VmState.INCOMING || picture.isAt(vm.name(), host, vm.epoch()) ? picture.find(Kind.VMS, vm.name()) : Optional.empty();
+        return vm.state() == VmState.INCOMING || picture.isAt(vm.name(), host, vm.epoch())
+                ? picture.find(Kind.VMS, vm.name())
+                : Optional.empty();
     }
 
     @Override
@@ -52,7 +55,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     public Supplier<CompletionStage<?>> permit(VmRecord vm) {
         Placement place = catalog.now().placements().get(vm.name());
         if (vm.state() == VmState.INCOMING) {
-            return isGuarded(vm) ? () -> CompletableFuture.completedStage(null) : null; // The migration's commit decides.
+            return isGuarded(vm)
+                    ? () -> CompletableFuture.completedStage(null)
+                    : null; // The migration's commit decides.
         }
         if (place != null && place.epoch() > vm.epoch() && !place.host().equals(host)) {
             throw elsewhere(vm);
@@ -60,11 +65,12 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         if (!isGuarded(vm)) {
             return null;
         }
-        return () -> (fence.isArmed() ? catalog.current() : CompletableFuture.completedStage(catalog.now())).thenAccept(picture -> {
-            if (!picture.isAt(vm.name(), host, vm.epoch())) {
-                throw elsewhere(vm);
-            }
-        });
+        return () -> (fence.isArmed() ? catalog.current() : CompletableFuture.completedStage(catalog.now()))
+                .thenAccept(picture -> {
+                    if (!picture.isAt(vm.name(), host, vm.epoch())) {
+                        throw elsewhere(vm);
+                    }
+                });
     }
 
     private static ClusterException elsewhere(VmRecord vm) {

@@ -1,22 +1,23 @@
 package dev.stardust.scheduler.host;
 
-import java.time.Duration;
-import java.util.function.IntSupplier;
-import dev.stardust.vm.catalog.Catalog;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.hypervisor.libc.DeadManTimer;
-import java.util.concurrent.ExecutionException;
-import dev.stardust.scheduler.placement.FenceCore;
 import dev.stardust.hypervisor.libc.HostSystem;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import dev.stardust.scheduler.placement.FenceCore;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.worker.Workers;
+import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import dev.stardust.vm.worker.Workers;
+import java.util.function.IntSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /** Has the workers of a host's guarded VMs end with its lease: the thread around {@link FenceCore}. */
 public final class Fence implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Fence.class);
@@ -32,14 +33,14 @@ public final class Fence implements AutoCloseable {
     private final FenceCore core = new FenceCore();
     private final ScheduledExecutorService thread = Daemons.one("fence");
     private volatile boolean closing;
- private volatile long restsUntilNs;
+    private volatile long restsUntilNs;
 
     /** One that is not armed. Workers hear that with the first lease, by when the registry says so too. */
     public Fence(String host, Catalog catalog, Workers workers) {
         this.host = host;
         this.catalog = catalog;
         this.workers = workers;
- }
+    }
 
     /** The clock that leases are to be counted by. */
     public static long nowNs() {
@@ -48,8 +49,13 @@ public final class Fence implements AutoCloseable {
 
     /** From now on it is armed while that is of use. */
     public void watch(IntSupplier voters) {
-        Daemons.every(thread, LOOK_MS, "the fence", () -> look(
-                nowNs() > restsUntilNs && voters.getAsInt() >= LEAST_VOTERS && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
+        Daemons.every(
+                thread,
+                LOOK_MS,
+                "the fence",
+                () -> look(nowNs() > restsUntilNs
+                        && voters.getAsInt() >= LEAST_VOTERS
+                        && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
     }
 
     /** The host's lease lives at least until then. */
@@ -86,7 +92,8 @@ public final class Fence implements AutoCloseable {
 
     private CompletionStage<Void> write(boolean fenced) {
         return (fenced ? tell() : CompletableFuture.<Void>completedStage(null))
-                .thenCompose(armed -> catalog.change("telling of the fence", picture -> FenceCore.change(picture, host, fenced && !closing)))
+                .thenCompose(armed -> catalog.change(
+                        "telling of the fence", picture -> FenceCore.change(picture, host, fenced && !closing)))
                 .thenCompose(this::written);
     }
 

@@ -1,16 +1,17 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.function.ToIntFunction;
-import java.util.stream.Collectors;
-import java.util.Comparator;
-import java.util.HashMap;
 import dev.stardust.vm.catalog.Kind;
-import java.util.Map;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.spec.Rules;
-import java.util.Set;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
+
 /**
  * What a VM asks of its host.
  *
@@ -23,7 +24,16 @@ import dev.stardust.vm.catalog.VmEntry;
  * @param liking by the ids of some hosts, how much emptier they count, as a share of their memory
  * @param shunned ids of hosts that still have another VM of its name
  */
-public record Demand(String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes, Rules rules, Map<String, Double> liking, Set<String> shunned) {
+public record Demand(
+        String vm,
+        ToIntFunction<String> mibOn,
+        String host,
+        String hypervisor,
+        String group,
+        Set<String> volumes,
+        Rules rules,
+        Map<String, Double> liking,
+        Set<String> shunned) {
     /** For the host of the VM that it is to be with: more than any other can be emptier. */
     static final double BESIDE = 2;
 
@@ -32,14 +42,17 @@ public record Demand(String vm, ToIntFunction<String> mibOn, String host, String
     }
 
     /** One without rules. */
-    public Demand(String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes) {
+    public Demand(
+            String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes) {
         this(vm, mibOn, host, hypervisor, group, volumes, Rules.NONE, Map.of(), Set.of());
     }
 
     /** That of a VM which may go to any host, and takes its volumes along. */
     public static Demand of(Picture picture, VmEntry vm, String hypervisor) {
         String name = vm.spec().name();
-        Placement other = vm.ruled().with() == null ? null : picture.placements().get(vm.ruled().with());
+        Placement other = vm.ruled().with() == null
+                ? null
+                : picture.placements().get(vm.ruled().with());
         return new Demand(
                 name,
                 host -> picture.costMib(vm, host),
@@ -69,6 +82,7 @@ public record Demand(String vm, ToIntFunction<String> mibOn, String host, String
 
     /** The order in which VMs that leave a host get room: by priority, then the largest, since small ones fit into what is left. */
     static Comparator<Demand> inTurn(String host) {
-        return Comparator.<Demand>comparingInt(demand -> -demand.rules().priority()).thenComparingInt(demand -> -demand.mibOn().applyAsInt(host));
+        return Comparator.<Demand>comparingInt(demand -> -demand.rules().priority())
+                .thenComparingInt(demand -> -demand.mibOn().applyAsInt(host));
     }
 }

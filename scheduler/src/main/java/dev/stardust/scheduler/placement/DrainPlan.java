@@ -6,13 +6,10 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 
 /** What becomes of the VMs of a host that is drained. Pure, so a new leader goes on where the last one was. */
 public final class DrainPlan {
@@ -95,6 +92,7 @@ public final class DrainPlan {
     }
 
     private static Demand demand(Picture picture, VmView view) {
-        return Demand.of(picture, picture.vms().get(view.name()), view.hypervisor().split("/", 2)[0]);
+        return Demand.of(
+                picture, picture.vms().get(view.name()), view.hypervisor().split("/", 2)[0]);
     }
 }

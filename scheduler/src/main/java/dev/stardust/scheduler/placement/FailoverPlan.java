@@ -1,27 +1,27 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.cluster.registry.Change;
-import java.util.Comparator;
 import dev.stardust.cluster.registry.Compare;
-import java.time.Duration;
-import dev.stardust.vm.catalog.GuardEntry;
-import java.util.HashMap;
-import java.time.Instant;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.catalog.SnapshotEntry;
-import java.util.stream.Stream;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VolumeMount;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
 /** What becomes of the guarded VMs of hosts that have died. Pure, so a new leader goes on where the last one was. */
 public final class FailoverPlan {
     /** VMs of one transaction. */
@@ -50,7 +50,8 @@ public final class FailoverPlan {
                     steps.add(step);
                 } else {
                     looking.put(vm, step);
-                    demands.add(Demand.of(picture, step.entry(), step.entry().spec().needs()));
+                    demands.add(
+                            Demand.of(picture, step.entry(), step.entry().spec().needs()));
                 }
             }
         });
@@ -58,13 +59,16 @@ public final class FailoverPlan {
             return steps;
         }
         demands.sort(Demand.inTurn(looking.get(demands.get(0).vm()).from().host()));
-        Placer placer = new Placer(HostView.of(picture).stream().filter(host -> picture.isUpgraded(host.id())).toList());
+        Placer placer = new Placer(HostView.of(picture).stream()
+                .filter(host -> picture.isUpgraded(host.id()))
+                .toList());
         for (Demand demand : demands) {
             Step step = looking.get(demand.vm());
             Decision decision = placer.place(demand);
-            steps.add(decision instanceof Decision.Placed placed
-                    ? new Step(step.vm(), step.from(), placed.hostId(), step.entry(), step.words())
-                    : waits(step.vm(), step.from(), ((Decision.Refused) decision).message()));
+            steps.add(
+                    decision instanceof Decision.Placed placed
+                            ? new Step(step.vm(), step.from(), placed.hostId(), step.entry(), step.words())
+                            : waits(step.vm(), step.from(), ((Decision.Refused) decision).message()));
         }
         return steps;
     }
@@ -90,7 +94,8 @@ public final class FailoverPlan {
             if (picture.usersOf(volume.name()).size() > 1) {
                 return waits(vm, from, "other VMs have its volume " + volume.name() + " too");
             }
-            if (volume.replicated() != null && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
+            if (volume.replicated() != null
+                    && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
                 return waits(vm, from, "its volume " + volume.name() + " has no copy yet");
             }
         }
@@ -98,7 +103,12 @@ public final class FailoverPlan {
         if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
             boolean volumes = !entry.spec().extras().volumes().isEmpty();
             return volumes
-                    ? new Step(vm, from, "", entry.with(onCopies(entry.spec().booting(), entry)), died + "its images and the copies of its volumes")
+                    ? new Step(
+                            vm,
+                            from,
+                            "",
+                            entry.with(onCopies(entry.spec().booting(), entry)),
+                            died + "its images and the copies of its volumes")
                     : new Step(vm, from, "", entry, died + "its images");
         }
         String latest = entry.at();
@@ -106,13 +116,22 @@ public final class FailoverPlan {
         while (latest != null && all.containsKey(latest) && all.get(latest).part() != null) {
             latest = all.get(latest).parent();
         }
-        // By its own line of them: one of before its file changed would undo that, one of an earlier VM of its name is another's.
+        // By its own line of them: one of before its file changed would undo that, one of an earlier VM of its name is
+        // another's.
         SnapshotEntry kept = latest == null ? null : all.get(latest);
-        if (kept == null || !kept.spec().name().equals(vm) || !names(kept.spec()).equals(names(entry.spec()))) {
+        if (kept == null
+                || !kept.spec().name().equals(vm)
+                || !names(kept.spec()).equals(names(entry.spec()))) {
             return waits(vm, from, "it has no snapshot since it was made or changed");
         }
-        long lostMin = Math.max(0, Duration.between(Instant.parse(kept.made()), now).toMinutes()) + 1;
-        return new Step(vm, from, "", entry.back(onCopies(kept.back(latest), entry), latest), died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
+        long lostMin =
+                Math.max(0, Duration.between(Instant.parse(kept.made()), now).toMinutes()) + 1;
+        return new Step(
+                vm,
+                from,
+                "",
+                entry.back(onCopies(kept.back(latest), entry), latest),
+                died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
     }
 
     private static List<String> names(ResolvedSpec vm) {
@@ -134,7 +153,10 @@ public final class FailoverPlan {
 
     /** What gives the first of them their new places, if their hosts are still dead; answers with those. */
     public static Change<List<Step>> change(Picture picture, List<Step> steps, long term) {
-        List<Step> going = steps.stream().filter(step -> !step.to().isEmpty()).limit(AT_ONCE).toList();
+        List<Step> going = steps.stream()
+                .filter(step -> !step.to().isEmpty())
+                .limit(AT_ONCE)
+                .toList();
         List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
         List<Op> then = new ArrayList<>();
         for (Step step : going) {
@@ -151,9 +173,12 @@ public final class FailoverPlan {
                     Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),
                     Kind.MIGRATIONS.delete(vm),
                     Kind.BOOKINGS.delete(vm),
-                    Kind.LEFT_BEHIND.put(dead + "/" + vm, Long.toString(step.from().epoch()))));
+                    Kind.LEFT_BEHIND.put(
+                            dead + "/" + vm, Long.toString(step.from().epoch()))));
             for (VolumeMount volume : step.entry().spec().extras().volumes()) {
-                String origin = picture.find(Kind.VOLUMES, volume.name()).map(VolumeEntry::origin).orElse(null);
+                String origin = picture.find(Kind.VOLUMES, volume.name())
+                        .map(VolumeEntry::origin)
+                        .orElse(null);
                 then.add(Kind.VOLUMES.put(volume.name(), new VolumeEntry(step.to(), volume.sizeMib(), origin)));
             }
         }

@@ -3,10 +3,11 @@ package dev.stardust.scheduler.placement;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
 import java.util.concurrent.TimeUnit;
+
 /**
  * When a host's guarded workers are killed, and what the registry may say of that: a plain state machine. The registry says that a host
  * is fenced only while its timers are set; they are cleared only when it is known to say so no more.
@@ -62,6 +63,7 @@ public final class FenceCore {
 
     /** What has the registry say it; one that was sent before cannot apply after it. */
     public static Change<Boolean> change(Picture picture, String host, boolean fenced) {
-        return new Change<>(List.of(picture.unchanged(Kind.FENCED, host)), List.of(Kind.FENCED.put(host, fenced)), fenced);
+        return new Change<>(
+                List.of(picture.unchanged(Kind.FENCED, host)), List.of(Kind.FENCED.put(host, fenced)), fenced);
     }
 }

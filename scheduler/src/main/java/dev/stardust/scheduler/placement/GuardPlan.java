@@ -1,21 +1,22 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.ArrayList;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import java.util.Set;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.worker.WorkerUse;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
 /** What a host has to tell the registry of its VMs, and to do because that has decided otherwise. Pure. */
 public final class GuardPlan {
     private static final int AT_ONCE = 500;
@@ -38,7 +39,9 @@ public final class GuardPlan {
                 // One without a machine stays what it was: what starts it next is not known yet.
                 boolean guarded = view.toRun()
                         && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent()
-                        && (view.worker().isEmpty() ? said != null && said.place().equals(here.place()) : WorkerUse.isFenced(view.worker()));
+                        && (view.worker().isEmpty()
+                                ? said != null && said.place().equals(here.place())
+                                : WorkerUse.isFenced(view.worker()));
                 if (guarded ? !here.equals(said) : said != null) {
                     when.add(picture.unchanged(Kind.PLACEMENTS, vm));
                     when.add(picture.unchanged(Kind.VMS, vm));
@@ -52,8 +55,10 @@ public final class GuardPlan {
     /** The VMs that the leader has given it, and that it has not begun. */
     public static List<String> due(Picture picture, String host, Set<String> has) {
         return picture.all(Kind.GUARDS).entrySet().stream()
-                .filter(guard -> guard.getValue().due() && !has.contains(guard.getKey())
-                        && picture.isAt(guard.getKey(), host, guard.getValue().place().epoch()))
+                .filter(guard -> guard.getValue().due()
+                        && !has.contains(guard.getKey())
+                        && picture.isAt(
+                                guard.getKey(), host, guard.getValue().place().epoch()))
                 .map(Map.Entry::getKey)
                 .toList();
     }

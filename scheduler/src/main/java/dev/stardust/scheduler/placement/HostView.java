@@ -39,7 +39,9 @@ public record HostView(
         int vms,
         List<String> hypervisors,
         Map<String, Integer> groups,
-        Set<String> volumes, boolean drained, Map<String, String> labels) {
+        Set<String> volumes,
+        boolean drained,
+        Map<String, String> labels) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
         groups = Map.copyOf(groups);
@@ -83,12 +85,10 @@ public record HostView(
             }
             String host = placement.host();
             used.merge(host, picture.costMib(entry, host), Integer::sum);
-            picture.goingTo(vm)
-                    .filter(to -> !to.equals(host))
-                    .ifPresent(to -> {
-                        used.merge(to, picture.costMib(entry, to), Integer::sum);
-                        join(groups, to, entry.group());
-                    });
+            picture.goingTo(vm).filter(to -> !to.equals(host)).ifPresent(to -> {
+                used.merge(to, picture.costMib(entry, to), Integer::sum);
+                join(groups, to, entry.group());
+            });
             count.merge(host, 1, Integer::sum);
             join(groups, host, entry.group());
         });
@@ -143,7 +143,8 @@ public record HostView(
             return closed();
         }
         if (!demand.hypervisor().isEmpty() && !hypervisors.contains(demand.hypervisor())) {
-            return Optional.of("has no " + demand.hypervisor() + ", only " + (hypervisors.isEmpty() ? "nothing" : String.join(", ", hypervisors)));
+            return Optional.of("has no " + demand.hypervisor() + ", only "
+                    + (hypervisors.isEmpty() ? "nothing" : String.join(", ", hypervisors)));
         }
         return forbidden(demand).or(() -> full(demand.mibOn().applyAsInt(id)));
     }
@@ -151,21 +152,26 @@ public record HostView(
     /** The same by the VM's rules alone. */
     public Optional<String> forbidden(Demand demand) {
         if (lacks(demand.rules().require()) > 0) {
-            return Optional.of("has not the labels that are required: " + demand.rules().require());
+            return Optional.of(
+                    "has not the labels that are required: " + demand.rules().require());
         }
         if (demand.rules().apart() && members(demand.group()) > 0) {
             return Optional.of("has a VM of " + demand.group() + " already, and these are to be apart");
         }
-        return demand.shunned().contains(id) ? Optional.of("still has the disks of an earlier " + demand.vm()) : Optional.empty();
+        return demand.shunned().contains(id)
+                ? Optional.of("still has the disks of an earlier " + demand.vm())
+                : Optional.empty();
     }
 
     private Optional<String> full(int needMib) {
         if (needMib > memoryMib) {
-            return Optional.of("gives " + memoryMib + " MiB to VMs in all, " + needMib + " MiB needed with what runs it: give the VM less memory");
+            return Optional.of("gives " + memoryMib + " MiB to VMs in all, " + needMib
+                    + " MiB needed with what runs it: give the VM less memory");
         }
         // One that stays and grows no more is fine also where more was promised than there is.
         return needMib > Math.max(0, freeMib())
-                ? Optional.of("has " + freeMib() + " MiB free of " + memoryMib + ", " + needMib + " MiB needed with what runs it")
+                ? Optional.of("has " + freeMib() + " MiB free of " + memoryMib + ", " + needMib
+                        + " MiB needed with what runs it")
                 : Optional.empty();
     }
 
@@ -196,9 +202,12 @@ public record HostView(
                 name,
                 state,
                 memoryMib,
-                usedMib + by * demand.mibOn().applyAsInt(id), vms + by,
+                usedMib + by * demand.mibOn().applyAsInt(id),
+                vms + by,
                 hypervisors,
                 more,
-                moreVolumes, drained, labels);
+                moreVolumes,
+                drained,
+                labels);
     }
 }

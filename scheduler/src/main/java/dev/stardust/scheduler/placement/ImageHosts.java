@@ -1,13 +1,14 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.stream.Collectors;
-import java.util.HashMap;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
-import java.util.Map;
-import java.util.Optional;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
 /** Which hosts have the chunks of an image, by the VMs that they have of it. */
 public final class ImageHosts {
     /** A host that has an image counts as so much emptier for each GiB of it, and at most as a tenth. */
@@ -42,10 +43,13 @@ public final class ImageHosts {
         return bytes < LEAST_BYTES
                 ? Map.of()
                 : picture.placements().entrySet().stream()
-                        .filter(placed -> picture.find(Kind.VMS, placed.getKey()).map(ImageHosts::image).equals(Optional.of(manifest)))
+                        .filter(placed -> picture.find(Kind.VMS, placed.getKey())
+                                .map(ImageHosts::image)
+                                .equals(Optional.of(manifest)))
                         .map(placed -> placed.getValue().host())
                         .distinct()
                         .limit(MOST_HOSTS)
-                        .collect(Collectors.toMap(host -> host, host -> Math.min(MOST, SHARE_PER_GIB * bytes / LEAST_BYTES)));
+                        .collect(Collectors.toMap(
+                                host -> host, host -> Math.min(MOST, SHARE_PER_GIB * bytes / LEAST_BYTES)));
     }
 }

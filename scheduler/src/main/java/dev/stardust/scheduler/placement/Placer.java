@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+
 /** Filters hosts, scores those that are left, takes the best. Pure: the same input gives the same places. */
 public final class Placer {
     /** Hosts are looked at from the emptiest on, until so many were found against which nothing speaks. */
@@ -21,8 +22,9 @@ public final class Placer {
     private final Map<String, String> idOfName = new HashMap<>();
     private final Map<String, String> hostOfVolume = new HashMap<>();
     private final Map<String, String> hostOfVm = new HashMap<>();
-    private final NavigableSet<HostView> open = new TreeSet<>(
-            Comparator.comparingDouble(HostView::load).thenComparingInt(HostView::vms).thenComparing(HostView::id));
+    private final NavigableSet<HostView> open = new TreeSet<>(Comparator.comparingDouble(HostView::load)
+            .thenComparingInt(HostView::vms)
+            .thenComparing(HostView::id));
 
     /** One for these hosts. */
     public Placer(List<HostView> hosts) {
@@ -75,7 +77,11 @@ public final class Placer {
 
     private List<HostView> fitting(Demand demand) {
         String only = demand.host().isEmpty()
-                ? demand.volumes().stream().map(hostOfVolume::get).filter(Objects::nonNull).findFirst().orElse(null)
+                ? demand.volumes().stream()
+                        .map(hostOfVolume::get)
+                        .filter(Objects::nonNull)
+                        .findFirst()
+                        .orElse(null)
                 : idOfName.getOrDefault(demand.host(), "");
         List<HostView> fitting = new ArrayList<>();
         for (String id : only == null ? demand.liking().keySet() : Set.of(only)) {
@@ -88,7 +94,8 @@ public final class Placer {
             HostView host = each.next();
             if (host.obstacle(demand).isEmpty()) {
                 fitting.add(host);
-                flawless += host.members(demand.group()) + host.lacks(demand.rules().prefer()) == 0 ? 1 : 0;
+                flawless +=
+                        host.members(demand.group()) + host.lacks(demand.rules().prefer()) == 0 ? 1 : 0;
             }
         }
         return fitting;
@@ -99,7 +106,8 @@ public final class Placer {
         for (String volume : new TreeSet<>(demand.volumes())) {
             String has = hostOfVolume.get(volume);
             if (has != null && !has.equals(host.id())) {
-                return Optional.of("has not the volume " + volume + ", which is on " + byId.get(has).name());
+                return Optional.of("has not the volume " + volume + ", which is on "
+                        + byId.get(has).name());
             }
         }
         return host.obstacle(demand);

@@ -5,8 +5,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 import java.util.TreeMap;
+import java.util.stream.Stream;
+
 /**
  * Moves that make a cluster better. Pure. Each lessens, in this order, the VMs on hosts that their rules forbid, the pairs of one group on
  * one host, the preferred labels that are missed, or the sum of the hosts' squared loads, and worsens nothing before that: so they end.
@@ -37,7 +38,8 @@ public final class RebalancePlan {
     private record Offer(Candidate vm, HostView from, HostView to, Reason reason, double gainPerByte) {}
 
     private static final Comparator<Offer> BEST = Comparator.comparing(Offer::reason)
-            .thenComparingInt(offer -> offer.reason() == Reason.LOAD ? offer.vm().demand().rules().priority() : 0)
+            .thenComparingInt(offer ->
+                    offer.reason() == Reason.LOAD ? offer.vm().demand().rules().priority() : 0)
             .thenComparingDouble(offer -> -offer.gainPerByte())
             .thenComparing(offer -> offer.vm().demand().vm());
 
@@ -51,13 +53,19 @@ public final class RebalancePlan {
         left.removeIf(vm -> !open.containsKey(vm.host()));
         List<Step> steps = new ArrayList<>();
         while (steps.size() < most) {
-            List<HostView> emptiestFirst = open.values().stream().sorted(Comparator.comparingDouble(HostView::load)).toList();
-            Offer best = left.stream().flatMap(vm -> offers(vm, open.get(vm.host()), emptiestFirst)).min(BEST).orElse(null);
+            List<HostView> emptiestFirst = open.values().stream()
+                    .sorted(Comparator.comparingDouble(HostView::load))
+                    .toList();
+            Offer best = left.stream()
+                    .flatMap(vm -> offers(vm, open.get(vm.host()), emptiestFirst))
+                    .min(BEST)
+                    .orElse(null);
             if (best == null) {
                 break;
             }
             Demand demand = best.vm().demand();
-            steps.add(new Step(demand.vm(), best.from().id(), best.to().id(), best.vm().bytes(), why(best)));
+            steps.add(new Step(
+                    demand.vm(), best.from().id(), best.to().id(), best.vm().bytes(), why(best)));
             open.put(best.from().id(), best.from().without(demand));
             open.put(best.to().id(), best.to().with(demand));
             left.remove(best.vm());
@@ -67,7 +75,9 @@ public final class RebalancePlan {
 
     private static Stream<Offer> offers(Candidate vm, HostView from, List<HostView> emptiestFirst) {
         Demand demand = vm.demand();
-        boolean content = from.lacks(demand.rules().require()) + from.lacks(demand.rules().prefer()) == 0 && from.members(demand.group()) <= 1;
+        boolean content =
+                from.lacks(demand.rules().require()) + from.lacks(demand.rules().prefer()) == 0
+                        && from.members(demand.group()) <= 1;
         return emptiestFirst.stream()
                 .takeWhile(to -> !content || from.load() - to.load() >= GAP)
                 .filter(to -> !to.id().equals(from.id()) && to.obstacle(demand).isEmpty())
@@ -77,10 +87,13 @@ public final class RebalancePlan {
 
     private static Optional<Offer> offer(Candidate vm, HostView from, HostView to) {
         Demand demand = vm.demand();
-        double gain = strain(from, 0) + strain(to, 0)
-                - strain(from, -demand.mibOn().applyAsInt(from.id())) - strain(to, demand.mibOn().applyAsInt(to.id()));
+        double gain = strain(from, 0)
+                + strain(to, 0)
+                - strain(from, -demand.mibOn().applyAsInt(from.id()))
+                - strain(to, demand.mibOn().applyAsInt(to.id()));
         int pairs = Math.max(0, from.members(demand.group()) - 1) - to.members(demand.group());
-        int labels = from.lacks(demand.rules().prefer()) - to.lacks(demand.rules().prefer());
+        int labels =
+                from.lacks(demand.rules().prefer()) - to.lacks(demand.rules().prefer());
         Reason reason;
         if (from.lacks(demand.rules().require()) > 0) {
             reason = Reason.REQUIRED;
@@ -91,7 +104,8 @@ public final class RebalancePlan {
         } else {
             reason = gain > 0 && from.load() - to.load() >= GAP ? Reason.LOAD : null;
         }
-        return Optional.ofNullable(reason).map(found -> new Offer(vm, from, to, found, gain / (LEAST_BYTES + vm.bytes())));
+        return Optional.ofNullable(reason)
+                .map(found -> new Offer(vm, from, to, found, gain / (LEAST_BYTES + vm.bytes())));
     }
 
     private static double strain(HostView host, int moreMib) {
@@ -105,9 +119,13 @@ public final class RebalancePlan {
         String group = offer.vm().demand().group();
         return switch (offer.reason()) {
             case REQUIRED -> from.name() + " lacks labels that it requires";
-            case SPREAD -> from.name() + " has " + from.members(group) + " VMs of " + group + ", " + to.name() + " " + to.members(group);
+            case SPREAD ->
+                from.name() + " has " + from.members(group) + " VMs of " + group + ", " + to.name() + " "
+                        + to.members(group);
             case PREFERRED -> to.name() + " has labels that it prefers";
-            case LOAD -> from.name() + " is " + Math.round(100 * from.load()) + " % full, " + to.name() + " " + Math.round(100 * to.load()) + " %";
+            case LOAD ->
+                from.name() + " is " + Math.round(100 * from.load()) + " % full, " + to.name() + " "
+                        + Math.round(100 * to.load()) + " %";
         };
     }
 }

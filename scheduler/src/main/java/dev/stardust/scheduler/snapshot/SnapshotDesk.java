@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.snapshot;
 
-import java.util.Optional;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -22,6 +21,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -110,18 +110,29 @@ public final class SnapshotDesk {
     }
 
     /** Makes a snapshot of the disks that a host still has of a VM at rest which is another's now; none if it has no disks. */
-    public CompletionStage<Optional<Map.Entry<String, SnapshotEntry>>> keepLeftBehind(Picture asked, String host, String vm) {
-        return this.<BaseSaver.Saved>ask(asked, host, "keeping what VM " + vm + " left", told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
+    public CompletionStage<Optional<Map.Entry<String, SnapshotEntry>>> keepLeftBehind(
+            Picture asked, String host, String vm) {
+        return this.<BaseSaver.Saved>ask(
+                        asked,
+                        host,
+                        "keeping what VM " + vm + " left",
+                        told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
                 .thenCompose(saved -> catalog.change("naming what VM " + vm + " left", picture -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
-                    if (saved.spec().disks().isEmpty() && saved.spec().extras().volumes().isEmpty()) {
+                    if (saved.spec().disks().isEmpty()
+                            && saved.spec().extras().volumes().isEmpty()) {
                         return new Change<>(List.of(), List.of(), Optional.empty());
                     }
                     String name = next(picture, vm);
-                    SnapshotEntry entry = new SnapshotEntry(saved.spec(), Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
-                            "left behind on " + picture.hostName(host), null, saved.storedBytes(), 0);
+                    SnapshotEntry entry = new SnapshotEntry(
+                            saved.spec(),
+                            Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
+                            "left behind on " + picture.hostName(host),
+                            null,
+                            saved.storedBytes(),
+                            0);
                     return new Change<>(
                             List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
                             List.of(Kind.SNAPSHOTS.put(name, entry)),

@@ -1,10 +1,11 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.worker.Workers;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import dev.stardust.vm.spec.Rules;
 import java.util.function.Supplier;
-import dev.stardust.vm.worker.Workers;
+
 /** What a host knows of the rules for its VMs, and has to do for them. Nothing here blocks, but where that is said. */
 public interface Care {
     /** Of a host whose VMs have no rules. */

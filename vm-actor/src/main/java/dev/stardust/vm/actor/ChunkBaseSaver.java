@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chaos.fault.Moment;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -17,6 +16,7 @@ import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
 import dev.stardust.cluster.membership.Hosts;
@@ -282,7 +282,8 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     /** Gives what ends when those before are over. */
     private CompletableFuture<Void> lineUp(String vm, CompletableFuture<Void> over) {
- var unused = over.thenRun(chunks.store().lease()::close); // Until its disks lie on the new chunks nothing may name these.
+        var unused = over.thenRun(
+                chunks.store().lease()::close); // Until its disks lie on the new chunks nothing may name these.
         return Objects.requireNonNullElseGet(last.put(vm, over), () -> CompletableFuture.completedFuture(null));
     }
 
@@ -305,7 +306,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                 return order.content();
             }
             host.replicas().ifPresent(copies -> copies.bringHere(order.volume()));
- NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
+            NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
             try (held) {
                 if (order.verb() != VolumeOrder.Verb.REPLACE) {
                     wanted = wanted.now(
@@ -315,8 +316,11 @@ public final class ChunkBaseSaver implements BaseSaver {
                 if (!read) {
                     // Also what was only kept: on its chunks it takes its room once.
                     volumes.fill(wanted, true, ring);
-                    ChunkId now = ExtentMap.open(volumes.layers(order.volume()).extents()).manifest();
-                    host.replicas().ifPresent(copies -> copies.rebase(order.volume(), hexOrNull(now)).toCompletableFuture().join());
+                    ChunkId now = ExtentMap.open(volumes.layers(order.volume()).extents())
+                            .manifest();
+                    host.replicas().ifPresent(copies -> copies.rebase(order.volume(), hexOrNull(now))
+                            .toCompletableFuture()
+                            .join());
                 }
                 return wanted.content();
             }

@@ -24,13 +24,16 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
     /** About how much of the VM is its own, and would have to move: memory that it has touched, and what it wrote. */
     public long ownBytes() {
         return devices.stream()
-                .mapToLong(device -> device.metrics().gauges().getOrDefault("guest.bytes", 0L) + device.metrics().counters().getOrDefault("write.bytes", 0L))
+                .mapToLong(device -> device.metrics().gauges().getOrDefault("guest.bytes", 0L)
+                        + device.metrics().counters().getOrDefault("write.bytes", 0L))
                 .sum();
     }
 
     /** Whether its guest says that it has no TCP connection. */
     public boolean hasNoConnections() {
-        return devices.stream().anyMatch(device -> device.name().equals(GUEST) && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
+        return devices.stream()
+                .anyMatch(device -> device.name().equals(GUEST)
+                        && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
     }
 
     /** With what the guest measures, if it tells anything. */

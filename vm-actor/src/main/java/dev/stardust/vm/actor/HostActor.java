@@ -50,7 +50,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
      * @param freshDisks whether what it wrote to its disks is to be lost
      * @param anew whether it is restarted in any case
      */
-    public record RunAs(String vm, ResolvedSpec spec, boolean freshDisks, boolean anew, ActorRef<VmReply> replyTo) implements Command, ClusterMessage {
+    public record RunAs(String vm, ResolvedSpec spec, boolean freshDisks, boolean anew, ActorRef<VmReply> replyTo)
+            implements Command, ClusterMessage {
         /** One that restarts no VM that is as it says. */
         public RunAs(String vm, ResolvedSpec spec, boolean freshDisks, ActorRef<VmReply> replyTo) {
             this(vm, spec, freshDisks, false, replyTo);
@@ -180,11 +181,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.machines = machines;
         volumes = new VolumeDesk(host, bases, vms);
         guestDesk = new GuestDesk(hostId, host, vms, this::running, logs, consoles, guests);
-        hostGuests = new HostGuests(
-                guests,
-                host,
-                context.getSelf(),
-                (vm, command) -> forward(vm, command, reply -> {}));
+        hostGuests =
+                new HostGuests(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
     }
 
     /**
@@ -247,7 +245,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private Behavior<Command> onRunAs(RunAs m) {
         return canStart(m.vm(), m.spec(), m.replyTo())
-                ? forward(m.vm(), new VmActor.RunAs(m.spec(), m.freshDisks(), m.anew(), m.replyTo()::tell), m.replyTo()::tell)
+                ? forward(
+                        m.vm(),
+                        new VmActor.RunAs(m.spec(), m.freshDisks(), m.anew(), m.replyTo()::tell),
+                        m.replyTo()::tell)
                 : this;
     }
 
@@ -260,7 +261,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private Behavior<Command> onRevive(Revive m) {
         Kept kept = vms.get(m.vm());
-        return kept != null && canStart(m.vm(), kept.record().spec(), getContext().getSystem().ignoreRef())
+        return kept != null
+                        && canStart(
+                                m.vm(),
+                                kept.record().spec(),
+                                getContext().getSystem().ignoreRef())
                 ? forward(m.vm(), new VmActor.Apply(new VmEvent.StartRequested(true), reply -> {}), reply -> {})
                 : this;
     }
@@ -302,7 +307,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onAct(Act m) {
-        if ((m.verb() == Verb.POWER_BUTTON || m.verb() == Verb.SHUT_DOWN) && running(m.vm()).isPresent()) {
+        if ((m.verb() == Verb.POWER_BUTTON || m.verb() == Verb.SHUT_DOWN)
+                && running(m.vm()).isPresent()) {
             forward(m.vm(), new VmActor.StayDown(), reply -> {});
         }
         return switch (m.verb()) {
@@ -520,7 +526,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> forward(String vm, VmActor.Command command, Consumer<VmReply> reply) {
         Kept kept = vms.get(vm);
         if (kept == null) {
-            reply.accept(ready ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId) : starting(vm));
+            reply.accept(
+                    ready
+                            ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId)
+                            : starting(vm));
         } else {
             kept.actor().tell(command);
         }
@@ -543,7 +552,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                                 "",
                                 0,
                                 "",
-                                GuestView.NONE, record.exitCode(), record.stoppedIn() == null, record.restarts()),
+                                GuestView.NONE,
+                                record.exitCode(),
+                                record.stoppedIn() == null,
+                                record.restarts()),
                         record));
     }
 }

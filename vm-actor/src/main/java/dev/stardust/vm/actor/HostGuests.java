@@ -39,7 +39,8 @@ final class HostGuests {
      * @param self whom to tell the news, to hear them on its thread
      * @param vms takes what happens to a VM
      */
-    HostGuests(GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmActor.Command> vms) {
+    HostGuests(
+            GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmActor.Command> vms) {
         this.guests = guests;
         this.host = host;
         this.self = self;
@@ -60,7 +61,7 @@ final class HostGuests {
     void hear(News news) {
         if (news instanceof Seen seen) {
             views.put(seen.vm(), seen.view());
- vms.accept(seen.vm(), new VmActor.GuestIs(seen.view()));
+            vms.accept(seen.vm(), new VmActor.GuestIs(seen.view()));
         } else if (news instanceof CommandEnded ended) {
             commandEnds.put(ended.vm(), ended.event());
             guests.sessions()
@@ -87,7 +88,11 @@ final class HostGuests {
             guests.agents().runs(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), host.network(vm));
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
-                vms.accept(vm, new VmActor.Apply(ended, reply -> {})); // It ended while the VM was on its way to another host, and came back.
+                vms.accept(
+                        vm,
+                        new VmActor.Apply(
+                                ended,
+                                reply -> {})); // It ended while the VM was on its way to another host, and came back.
             }
         } else if (view.in(VmState.STARTING)) {
             commandEnds.remove(vm);

@@ -2,20 +2,20 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
-import java.util.function.Predicate;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.worker.MachineInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 
 /**
  * What a node that was started finds, compared with what the registry says: which VMs it takes up, which it ends. Pure.
@@ -53,7 +53,13 @@ public final class Inventory {
     }
 
     /** As the other; the disks of VMs that were {@code leftBehind} here stay until they are kept as snapshots. */
-    public static List<Step> plan(String self, Map<String, VmRecord> records, Map<String, MachineInfo> machines, Map<String, Placement> placements, Map<String, ResolvedSpec> specs, Predicate<String> leftBehind) {
+    public static List<Step> plan(
+            String self,
+            Map<String, VmRecord> records,
+            Map<String, MachineInfo> machines,
+            Map<String, Placement> placements,
+            Map<String, ResolvedSpec> specs,
+            Predicate<String> leftBehind) {
         TreeSet<String> names = new TreeSet<>(records.keySet());
         names.addAll(machines.keySet());
         placements.forEach((vm, placement) -> {
@@ -100,7 +106,11 @@ public final class Inventory {
                 if (known == null) {
                     then.add(Kind.VMS.put(vm, new VmEntry(record.spec(), "", "", null, null)));
                 }
-                record.spec().extras().volumes().forEach(volume -> then.add(Kind.VOLUMES.put(volume.name(), new VolumeEntry(self, volume.sizeMib(), volume.content()))));
+                record.spec()
+                        .extras()
+                        .volumes()
+                        .forEach(volume -> then.add(Kind.VOLUMES.put(
+                                volume.name(), new VolumeEntry(self, volume.sizeMib(), volume.content()))));
             } else if (record.state() != VmState.INCOMING && !known.host().equals(self)) {
                 then.add(Kind.LEFT_BEHIND.put(self + "/" + vm, Long.toString(record.epoch())));
             }

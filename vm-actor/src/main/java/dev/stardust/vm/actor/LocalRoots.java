@@ -1,15 +1,16 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.volume.ExtentMap;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
 import dev.stardust.vm.catalog.Roots;
-import java.util.stream.Stream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
 /** What the VMs and volumes of a host lie on, of which the registry knows only what they began as. */
 public final class LocalRoots {
     private static final Pattern MAP = Pattern.compile("(.*\\.)?extents(\\.[0-9]+)?");
@@ -35,7 +36,8 @@ public final class LocalRoots {
 
     private static void add(Roots roots, Path map, Path data) throws IOException {
         try {
-            roots.manifest(ExtentMap.open(map).manifest().hex(), data.relativize(map).toString());
+            roots.manifest(
+                    ExtentMap.open(map).manifest().hex(), data.relativize(map).toString());
         } catch (NoSuchFileException e) {
             // It has gone since.
         }

@@ -163,7 +163,9 @@ public final class LocalVmHost implements VmHost {
 
     @Override
     public CompletionStage<VmRecord> begin(VmRecord record, boolean anew) {
-        return care.learn(record, anew).thenCompose(known -> get(() -> boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record)));
+        return care.learn(record, anew)
+                .thenCompose(known -> get(
+                        () -> boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record)));
     }
 
     @Override
@@ -173,8 +175,9 @@ public final class LocalVmHost implements VmHost {
                         FreePorts.require(record.spec(), records);
                     }
                 })
-                .thenCompose(free -> replicas.map(copies -> copies.prepare(record)).orElse(CompletableFuture.completedStage(null)))
-.thenCompose(alike -> start(record));
+                .thenCompose(free ->
+                        replicas.map(copies -> copies.prepare(record)).orElse(CompletableFuture.completedStage(null)))
+                .thenCompose(alike -> start(record));
     }
 
     private CompletionStage<RemoteMachine> start(VmRecord record) {
@@ -390,7 +393,8 @@ public final class LocalVmHost implements VmHost {
         return run(() -> {
             for (VolumeMount volume : spec.extras().volumes()) {
                 if (volume.content() != null && !volume.readOnly()) {
- replicas.ifPresent(copies -> copies.forget(volume.name()).toCompletableFuture().join());
+                    replicas.ifPresent(copies ->
+                            copies.forget(volume.name()).toCompletableFuture().join());
                     disks.volumes().delete(volume.name());
                 }
             }
@@ -454,7 +458,7 @@ public final class LocalVmHost implements VmHost {
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
                 memories.add(record.spec().memory());
- replicas.ifPresent(copies -> copies.resume(record));
+                replicas.ifPresent(copies -> copies.resume(record));
                 // The node may have died amid a snapshot.
                 workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
                 goOn(record.name(), () -> bases.resume(record.spec(), folder(record.name())));

@@ -1,49 +1,50 @@
 package dev.stardust.vm.actor;
 
-import java.util.concurrent.atomic.AtomicBoolean;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.cluster.protocol.Daemons;
-import dev.stardust.chunk.volume.DeltaVolume;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.io.InputStream;
-import dev.stardust.vm.catalog.Kind;
-import org.slf4j.event.Level;
-import java.nio.file.LinkOption;
-import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.WriterLease;
+import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.ManifestVolume;
-import java.util.Map;
-import java.util.Objects;
-import dev.stardust.vm.disk.Outbox;
-import java.nio.file.Path;
+import dev.stardust.chunk.volume.Sealer;
+import dev.stardust.chunk.volume.WriteBatch;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.chunk.ring.RingTier;
-import java.util.concurrent.ScheduledExecutorService;
-import dev.stardust.chunk.volume.Sealer;
-import java.util.stream.Stream;
-import java.util.UUID;
-import java.util.function.UnaryOperator;
-import java.io.UncheckedIOException;
+import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.chunk.volume.WriteBatch;
-import dev.stardust.chunk.store.WriterLease;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
 /**
  * Keeps what guests flush to replicated volumes in the ring, and its name in the registry. The registry takes it only from the host and
  * epoch that the VM has: that is what keeps a VM of before from writing. For any thread.
@@ -75,10 +76,10 @@ public final class Replicas implements AutoCloseable {
         private final AtomicBoolean queued = new AtomicBoolean();
         private final AtomicBoolean folding = new AtomicBoolean();
         private VmRecord writer;
- private boolean failing;
+        private boolean failing;
 
- /** Counts the starts of VMs with it: each begins another chain of batches. */
- private int starts;
+        /** Counts the starts of VMs with it: each begins another chain of batches. */
+        private int starts;
     }
 
     /** @param temporary a folder for files in between */
@@ -111,22 +112,25 @@ public final class Replicas implements AutoCloseable {
         if (vm.spec().extras().volumes().isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
-        return CompletableFuture.runAsync(() -> vm.spec().extras().volumes().forEach(volume -> prepare(vm, volume)), threads);
+        return CompletableFuture.runAsync(
+                () -> vm.spec().extras().volumes().forEach(volume -> prepare(vm, volume)), threads);
     }
 
     private void prepare(VmRecord vm, VolumeMount volume) {
         String name = volume.name();
-        if (volume.replicated() == null && catalog.now().find(Kind.REPLICAS, name).isEmpty()) {
+        if (volume.replicated() == null
+                && catalog.now().find(Kind.REPLICAS, name).isEmpty()) {
             return;
         }
         Shipment shipment = volumes.computeIfAbsent(name, none -> new Shipment());
         synchronized (shipment) {
             shipment.writer = null;
- shipment.starts++;
- bringHere(name);
+            shipment.starts++;
+            bringHere(name);
             if (volume.replicated() != null) {
                 // This host's copy may have what was never flushed, and the guest will build on that.
-                String base = done(saver.atVolume(new VolumeOrder(VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.content(), null), false));
+                String base = done(saver.atVolume(
+                        new VolumeOrder(VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.content(), null), false));
                 done(write(vm, name, before -> ReplicaEntry.of(self, base)));
                 shipment.writer = vm;
             } else if (!volume.readOnly()) {
@@ -141,7 +145,8 @@ public final class Replicas implements AutoCloseable {
             return;
         }
         ReplicaEntry copy = done(catalog.current()).find(Kind.REPLICAS, volume).orElse(null);
-        if (copy == null || (copy.holder().equals(self) && Files.exists(host.volumes().folder(volume)))) {
+        if (copy == null
+                || (copy.holder().equals(self) && Files.exists(host.volumes().folder(volume)))) {
             return;
         }
         WriterLease lease = chunks.store().lease();
@@ -159,12 +164,19 @@ public final class Replicas implements AutoCloseable {
         if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
-        return catalog.change("copying volume " + volume, picture -> new Change<>(
-                List.of(picture.unchanged(Kind.VOLUMES, volume)),
-                picture.find(Kind.VOLUMES, volume).filter(entry -> entry.host().equals(self)).isEmpty()
-                        ? List.of()
-                        : List.of(base == null ? Kind.REPLICAS.delete(volume) : Kind.REPLICAS.put(volume, ReplicaEntry.of(self, base))),
-                null));
+        return catalog.change(
+                "copying volume " + volume,
+                picture -> new Change<>(
+                        List.of(picture.unchanged(Kind.VOLUMES, volume)),
+                        picture.find(Kind.VOLUMES, volume)
+                                        .filter(entry -> entry.host().equals(self))
+                                        .isEmpty()
+                                ? List.of()
+                                : List.of(
+                                        base == null
+                                                ? Kind.REPLICAS.delete(volume)
+                                                : Kind.REPLICAS.put(volume, ReplicaEntry.of(self, base))),
+                        null));
     }
 
     /** A volume's copy is of no use any more. */
@@ -207,12 +219,14 @@ public final class Replicas implements AutoCloseable {
                 Files.delete(file);
                 shipment.failing = false;
                 done(catalog.current());
-                if ((after.batches() >= FOLD_BATCHES || after.bytes() >= FOLD_BYTES) && shipment.folding.compareAndSet(false, true)) {
+                if ((after.batches() >= FOLD_BATCHES || after.bytes() >= FOLD_BYTES)
+                        && shipment.folding.compareAndSet(false, true)) {
                     int starts = shipment.starts;
- threads.execute(() -> shorten(volume, shipment, starts, after));
+                    threads.execute(() -> shorten(volume, shipment, starts, after));
                 }
             } catch (IOException | RuntimeException e) {
-                LOG.atLevel(shipment.failing ? Level.DEBUG : Level.WARN).log("what was written to volume {} has no copy yet: {}", volume, Causes.text(e));
+                LOG.atLevel(shipment.failing ? Level.DEBUG : Level.WARN)
+                        .log("what was written to volume {} has no copy yet: {}", volume, Causes.text(e));
                 shipment.failing = true;
             }
         }
@@ -233,7 +247,12 @@ public final class Replicas implements AutoCloseable {
             String folded = fold(earlier);
             synchronized (shipment) {
                 if (starts == shipment.starts) {
- done(write(shipment.writer, volume, now -> now.base().equals(earlier.base()) && now.batches() >= earlier.batches() ? now.after(earlier, folded) : now));
+                    done(write(
+                            shipment.writer,
+                            volume,
+                            now -> now.base().equals(earlier.base()) && now.batches() >= earlier.batches()
+                                    ? now.after(earlier, folded)
+                                    : now));
                 }
             }
         } catch (IOException | RuntimeException e) {
@@ -266,7 +285,10 @@ public final class Replicas implements AutoCloseable {
     }
 
     private CompletionStage<ReplicaEntry> write(VmRecord writer, String volume, UnaryOperator<ReplicaEntry> next) {
-        return catalog.change("copying volume " + volume, picture -> ReplicaEntry.change(picture, volume, writer.name(), new Placement(self, writer.epoch()), next));
+        return catalog.change(
+                "copying volume " + volume,
+                picture ->
+                        ReplicaEntry.change(picture, volume, writer.name(), new Placement(self, writer.epoch()), next));
     }
 
     private static <T> T done(CompletionStage<T> stage) {

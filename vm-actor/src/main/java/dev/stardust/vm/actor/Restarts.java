@@ -1,9 +1,10 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
-import java.util.OptionalLong;
 import dev.stardust.vm.spec.Rules;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+
 /** Whether and when a VM at rest starts by itself. Pure. */
 final class Restarts {
     /** After so long a life its failures before count no more. */
@@ -21,12 +22,13 @@ final class Restarts {
      * @param boot names the host's present boot
      */
     static OptionalLong delayMs(Rules rules, VmRecord vm, String boot) {
-        boolean starts = switch (rules.restart()) {
-            case NEVER -> false;
-            case ON_FAILURE -> vm.stoppedIn() == null && hasFailed(vm) && !isGivenUp(rules, vm);
-            case UNLESS_STOPPED -> vm.stoppedIn() == null;
-            case ALWAYS -> !boot.equals(vm.stoppedIn());
-        };
+        boolean starts =
+                switch (rules.restart()) {
+                    case NEVER -> false;
+                    case ON_FAILURE -> vm.stoppedIn() == null && hasFailed(vm) && !isGivenUp(rules, vm);
+                    case UNLESS_STOPPED -> vm.stoppedIn() == null;
+                    case ALWAYS -> !boot.equals(vm.stoppedIn());
+                };
         return starts
                 ? OptionalLong.of(Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS << Math.min(vm.restarts(), MOST_DOUBLINGS)))
                 : OptionalLong.empty();
@@ -36,9 +38,12 @@ final class Restarts {
     static String words(Rules rules, VmRecord vm, String boot) {
         OptionalLong delay = delayMs(rules, vm, boot);
         if (delay.isPresent()) {
-            return "restart " + (vm.restarts() + 1) + " follows after " + TimeUnit.MILLISECONDS.toSeconds(delay.getAsLong()) + " s";
+            return "restart " + (vm.restarts() + 1) + " follows after "
+                    + TimeUnit.MILLISECONDS.toSeconds(delay.getAsLong()) + " s";
         }
-        return vm.stoppedIn() == null && hasFailed(vm) && isGivenUp(rules, vm) ? "given up after " + vm.restarts() + " restarts" : "";
+        return vm.stoppedIn() == null && hasFailed(vm) && isGivenUp(rules, vm)
+                ? "given up after " + vm.restarts() + " restarts"
+                : "";
     }
 
     private static boolean isGivenUp(Rules rules, VmRecord vm) {

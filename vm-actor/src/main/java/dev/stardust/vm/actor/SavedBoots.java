@@ -113,7 +113,12 @@ public final class SavedBoots {
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> goesOn = new CompletableFuture<>();
-        catalog.holding(() -> saver.save(first.record(), machine.get(), BaseSaver.Moment.now(() -> goesOn.complete(null)), Keeping.WHOLE).thenCompose(saved -> enter(first.key(), saved)))
+        catalog.holding(() -> saver.save(
+                                first.record(),
+                                machine.get(),
+                                BaseSaver.Moment.now(() -> goesOn.complete(null)),
+                                Keeping.WHOLE)
+                        .thenCompose(saved -> enter(first.key(), saved)))
                 .whenComplete((done, failure) -> {
                     goesOn.complete(null);
                     if (failure != null) {

@@ -147,8 +147,8 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, state, machine);
             actor.ran = true;
- actor.tell();
- actor.expectRevival();
+            actor.tell();
+            actor.expectRevival();
             if (machine != null) {
                 context.pipeToSelf(
                         machine.status(), (status, failure) -> new RunsFor(failure == null ? status.uptimeMs() : 0));
@@ -227,13 +227,15 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             message.reply().accept(VmReply.done(record.name()));
             return this;
         }
-        if (message.event() instanceof VmEvent.StartRequested start && start.byItself()
+        if (message.event() instanceof VmEvent.StartRequested start
+                && start.byItself()
                 && (!state.rests() || revival.delayMs(record).isEmpty())) {
             return this;
         }
         if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
             if (state == VmState.STARTING && revival.wasRevived()) {
-                message.reply().accept(VmReply.done(record.name())); // One that fails again and again is hard to meet at rest.
+                message.reply()
+                        .accept(VmReply.done(record.name())); // One that fails again and again is hard to meet at rest.
                 return stayDown();
             }
             record = VmLifecycle.next(state, message.event()).isPresent() ? VmRevival.stopped(record) : record;
@@ -259,7 +261,9 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             m.reply().accept(VmReply.done(record.name()));
         } else if (same && state == VmState.STARTING) {
             waiting = waiting.andThen(m.reply());
-        } else if (state == VmState.RUNNING || (afterwards == null && (state == VmState.STOPPING || (state == VmState.STARTING && revival.wasRevived())))) {
+        } else if (state == VmState.RUNNING
+                || (afterwards == null
+                        && (state == VmState.STOPPING || (state == VmState.STARTING && revival.wasRevived())))) {
             afterwards = m;
             return state == VmState.RUNNING ? apply(end(m), reply -> {}) : this;
         } else {
@@ -296,7 +300,9 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     private Behavior<Command> onReseat(Reseat message) {
-        record = message.record().in(message.record().state(), record.reason()).wanted(record.stoppedIn(), record.restarts());
+        record = message.record()
+                .in(message.record().state(), record.reason())
+                .wanted(record.stoppedIn(), record.restarts());
         tell();
         return this;
     }
@@ -606,12 +612,20 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         parent.tell(new HostActor.VmChanged(
                 new VmView(
                         record.name(),
-                        state.label(), state.rests() ? revival.reason(record) : record.reason(), record.epoch(),
+                        state.label(),
+                        state.rests() ? revival.reason(record) : record.reason(),
+                        record.epoch(),
                         sinceMs,
                         machine == null ? "" : machine.workerId(),
                         machine == null ? 0 : machine.workerPid(),
                         machine == null ? "" : host.hypervisor(record.spec()),
-                        GuestView.NONE, record.exitCode(), record.stoppedIn() == null && (!state.rests() || revival.reboots(record) || revival.delayMs(record).isPresent()), record.restarts()),
+                        GuestView.NONE,
+                        record.exitCode(),
+                        record.stoppedIn() == null
+                                && (!state.rests()
+                                        || revival.reboots(record)
+                                        || revival.delayMs(record).isPresent()),
+                        record.restarts()),
                 record));
     }
 

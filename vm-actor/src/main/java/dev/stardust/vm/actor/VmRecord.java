@@ -25,7 +25,9 @@ public record VmRecord(
         String reason,
         String startedAttempt,
         Arrival arrival,
-        Integer exitCode, String stoppedIn, int restarts) {
+        Integer exitCode,
+        String stoppedIn,
+        int restarts) {
     static final String KIND = "stardust-vm";
     static final int VERSION = 1;
 
@@ -38,7 +40,15 @@ public record VmRecord(
     public record Arrival(String attempt, String bootId) {}
 
     /** One that nobody has stopped or restarted. */
-    public VmRecord(String name, ResolvedSpec spec, long epoch, VmState state, String reason, String startedAttempt, Arrival arrival, Integer exitCode) {
+    public VmRecord(
+            String name,
+            ResolvedSpec spec,
+            long epoch,
+            VmState state,
+            String reason,
+            String startedAttempt,
+            Arrival arrival,
+            Integer exitCode) {
         this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0);
     }
 
@@ -54,12 +64,14 @@ public record VmRecord(
 
     /** In another state. */
     public VmRecord in(VmState newState, String newReason) {
-        return new VmRecord(name, spec, epoch, newState, newReason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
+        return new VmRecord(
+                name, spec, epoch, newState, newReason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /** Made of something else. */
     VmRecord madeOf(ResolvedSpec newSpec) {
-        return new VmRecord(name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
+        return new VmRecord(
+                name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /** With what its command returned, or null. */
@@ -69,12 +81,14 @@ public record VmRecord(
 
     /** Stopped by somebody during that boot, or null, after so many restarts. */
     VmRecord wanted(String newStoppedIn, int newRestarts) {
-        return new VmRecord(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, newStoppedIn, newRestarts);
+        return new VmRecord(
+                name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, newStoppedIn, newRestarts);
     }
 
     /** At another epoch. */
     public VmRecord at(long newEpoch) {
-        return new VmRecord(name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
+        return new VmRecord(
+                name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
     }
 
     /** Running here for a migration. */

@@ -1,8 +1,9 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
-import java.util.OptionalLong;
 import dev.stardust.vm.spec.Rules;
+import java.util.OptionalLong;
+
 /** What brings a VM back that has ended: its rules, or its guest's own wish to boot again. Of {@link VmActor}, on its thread. */
 final class VmRevival {
     private static final String BOOT = BootId.current();

@@ -25,7 +25,9 @@ public record VmView(
         long workerPid,
         String hypervisor,
         GuestView guest,
-        Integer exitCode, boolean toRun, int restarts) {
+        Integer exitCode,
+        boolean toRun,
+        int restarts) {
     public VmView {
         // What an older version tells.
         guest = guest == null ? GuestView.NONE : guest;
@@ -33,7 +35,17 @@ public record VmView(
     }
 
     /** As an older version tells it. */
-    public VmView(String name, String state, String reason, long epoch, long sinceMs, String worker, long workerPid, String hypervisor, GuestView guest, Integer exitCode) {
+    public VmView(
+            String name,
+            String state,
+            String reason,
+            long epoch,
+            long sinceMs,
+            String worker,
+            long workerPid,
+            String hypervisor,
+            GuestView guest,
+            Integer exitCode) {
         this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
     }
 
@@ -43,6 +55,7 @@ public record VmView(
     }
 
     VmView with(GuestView known) {
-        return new VmView(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, known, exitCode, toRun, restarts);
+        return new VmView(
+                name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, known, exitCode, toRun, restarts);
     }
 }

@@ -1,7 +1,6 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.chunk.store.ChunkStore;
-import java.util.function.Supplier;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Registry;
@@ -12,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** A node's live {@link Picture} of the registry, fed by what the registry tells of its changes. */
 public final class Catalog {
@@ -19,7 +19,7 @@ public final class Catalog {
 
     private final Registry registry;
     private volatile Picture picture = Picture.EMPTY;
- private volatile Supplier<Runnable> holds = () -> () -> {};
+    private volatile Supplier<Runnable> holds = () -> () -> {};
 
     private Catalog(Registry registry) {
         this.registry = registry;

@@ -1,12 +1,13 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Collectors;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Locale;
 import dev.stardust.cluster.registry.Op;
-import java.util.stream.Stream;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
 /** What {@code stardust cluster set} sets. */
 public enum ClusterSetting {
     /** Whether VMs move by themselves. */
@@ -33,8 +34,10 @@ public enum ClusterSetting {
         return Stream.of(values())
                 .filter(setting -> setting.label().equals(name))
                 .findFirst()
-                .orElseThrow(() -> new ClusterException(ErrorCode.USAGE, "there is no setting '" + name + "', only "
-                        + Stream.of(values()).map(ClusterSetting::label).collect(Collectors.joining(", "))));
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.USAGE,
+                        "there is no setting '" + name + "', only "
+                                + Stream.of(values()).map(ClusterSetting::label).collect(Collectors.joining(", "))));
     }
 
     /** The name that users see. */

@@ -26,7 +26,8 @@ public record HostEntry(
         List<Hypervisor> hypervisors,
         boolean linuxOnKvm,
         int speaks,
-        boolean savesVms, int level) {
+        boolean savesVms,
+        int level) {
     /** Of nodes that know rules, fences, events and collections. */
     public static final int LEVEL = 1;
 
@@ -36,7 +37,15 @@ public record HostEntry(
     }
 
     /** One from before levels. */
-    public HostEntry(String name, HostAddress address, int memoryMib, int cpus, List<Hypervisor> hypervisors, boolean linuxOnKvm, int speaks, boolean savesVms) {
+    public HostEntry(
+            String name,
+            HostAddress address,
+            int memoryMib,
+            int cpus,
+            List<Hypervisor> hypervisors,
+            boolean linuxOnKvm,
+            int speaks,
+            boolean savesVms) {
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, 0);
     }
 

@@ -45,9 +45,9 @@ public final class Kind<T> {
     public static final Kind<String> LEFT_BEHIND = text("left-behind/");
 
     /** Hosts that may have VMs which a recovered registry does not know, or knows elsewhere. */
- public static final Kind<String> RECLAIMS = text("reclaims/");
+    public static final Kind<String> RECLAIMS = text("reclaims/");
 
-public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
+    public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
 
     /** How many VMs the file of each has, as JSON. */
     public static final Kind<String> DEPLOYMENTS = text("deployments/");
@@ -94,7 +94,19 @@ public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry
             HOST_NAMES,
             DRAINS,
             REMOVED,
-            COPIES, LABELS, FENCED, GUARDS, ARRIVALS, LEFT_BEHIND, RECLAIMS, REPLICAS, DEPLOYMENTS, REVISIONS, PLANS, QUOTAS, VMS,
+            COPIES,
+            LABELS,
+            FENCED,
+            GUARDS,
+            ARRIVALS,
+            LEFT_BEHIND,
+            RECLAIMS,
+            REPLICAS,
+            DEPLOYMENTS,
+            REVISIONS,
+            PLANS,
+            QUOTAS,
+            VMS,
             PLACEMENTS,
             BOOKINGS,
             MIGRATIONS,

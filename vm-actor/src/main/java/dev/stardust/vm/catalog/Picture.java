@@ -198,14 +198,18 @@ public final class Picture {
 
     /** Whether the node of a host knows all that this one does. */
     public boolean isUpgraded(String host) {
-        return find(Kind.HOSTS, host).filter(entry -> entry.level() >= HostEntry.LEVEL).isPresent();
+        return find(Kind.HOSTS, host)
+                .filter(entry -> entry.level() >= HostEntry.LEVEL)
+                .isPresent();
     }
 
     /** Refuses what an older node would not know of, and undo. */
     public void requireUpgraded() {
         for (String host : living()) {
             if (!isUpgraded(host)) {
-                throw new ClusterException(ErrorCode.REFUSED, "host " + hostName(host) + " runs an older Stardust, which cannot do that: upgrade it first");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "host " + hostName(host) + " runs an older Stardust, which cannot do that: upgrade it first");
             }
         }
     }
@@ -218,7 +222,8 @@ public final class Picture {
     /** Why a VM has come to its host, if it was on another. */
     public Optional<String> arrival(String vm) {
         return find(Kind.ARRIVALS, vm)
-                .filter(came -> placements().containsKey(vm) && came.epoch() == placements().get(vm).epoch())
+                .filter(came -> placements().containsKey(vm)
+                        && came.epoch() == placements().get(vm).epoch())
                 .map(ArrivalEntry::why);
     }
 

@@ -1,15 +1,16 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.volume.WriteBatch;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
-import dev.stardust.chunk.volume.WriteBatch;
+
 /**
  * The value of {@code replicas/VOLUME}: what a guest has flushed to a volume, as chunks of the ring. Ids are hex.
  *
@@ -51,9 +52,12 @@ public record ReplicaEntry(String holder, String base, String head, String since
      *
      * @param next makes it of the one before, or of null
      */
-    public static Change<ReplicaEntry> change(Picture picture, String volume, String vm, Placement place, UnaryOperator<ReplicaEntry> next) {
+    public static Change<ReplicaEntry> change(
+            Picture picture, String volume, String vm, Placement place, UnaryOperator<ReplicaEntry> next) {
         if (!picture.isAt(vm, place.host(), place.epoch())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " was given to another host, and may not write to " + volume + " here");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + vm + " was given to another host, and may not write to " + volume + " here");
         }
         ReplicaEntry entry = next.apply(picture.find(Kind.REPLICAS, volume).orElse(null));
         return new Change<>(

@@ -1,24 +1,25 @@
 package dev.stardust.vm.catalog;
 
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
-import java.time.temporal.ChronoUnit;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.zip.GZIPInputStream;
-import java.util.zip.GZIPOutputStream;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.io.OutputStream;
 import java.util.Set;
-import java.nio.charset.StandardCharsets;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.io.UncheckedIOException;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+
 /**
  * A deployment file as it was deployed, the value of {@code revisions/DEPLOYMENT@NUMBER}; or is to be, of {@code plans/ID}.
  *
@@ -30,7 +31,14 @@ import java.io.UncheckedIOException;
  * @param prune of a plan: whether it stops VMs that the file has no more
  * @param freshDisks of a plan: VMs that begin with their images again
  */
-public record Revision(String file, byte[] packed, Map<String, Integer> counts, String made, String note, boolean prune, Set<String> freshDisks) {
+public record Revision(
+        String file,
+        byte[] packed,
+        Map<String, Integer> counts,
+        String made,
+        String note,
+        boolean prune,
+        Set<String> freshDisks) {
     /** In base64 it fits a value of the registry. */
     private static final int MOST_PACKED_BYTES = 40 << 10;
 
@@ -42,21 +50,29 @@ public record Revision(String file, byte[] packed, Map<String, Integer> counts, 
     }
 
     /** One of this moment. */
-    public static Revision of(String file, String text, Map<String, Integer> counts, String note, boolean prune, Set<String> freshDisks) {
+    public static Revision of(
+            String file, String text, Map<String, Integer> counts, String note, boolean prune, Set<String> freshDisks) {
         ByteArrayOutputStream packed = new ByteArrayOutputStream();
         try (OutputStream out = new GZIPOutputStream(packed)) {
             out.write(text.getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return new Revision(file, packed.size() > MOST_PACKED_BYTES ? null : packed.toByteArray(), counts,
-                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), note, prune, freshDisks);
+        return new Revision(
+                file,
+                packed.size() > MOST_PACKED_BYTES ? null : packed.toByteArray(),
+                counts,
+                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
+                note,
+                prune,
+                freshDisks);
     }
 
     /** The file; REFUSED if it was not kept. */
     public String text() {
         if (packed == null) {
-            throw new ClusterException(ErrorCode.REFUSED, file + " is too long for the cluster to keep: deploy the file itself");
+            throw new ClusterException(
+                    ErrorCode.REFUSED, file + " is too long for the cluster to keep: deploy the file itself");
         }
         try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);

@@ -1,24 +1,25 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.function.Consumer;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.HashMap;
+import dev.stardust.chunk.volume.WriteBatch;
 import dev.stardust.cluster.membership.HostDirectory;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Entry;
+import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
-import dev.stardust.chunk.manifest.ManifestStore;
 import java.util.Map;
 import java.util.Objects;
-import dev.stardust.cluster.ring.RingSnapshot;
 import java.util.Set;
-import java.util.stream.Stream;
 import java.util.TreeMap;
-import dev.stardust.chunk.volume.WriteBatch;
-import dev.stardust.cluster.registry.Entry;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
 /** What chunks are kept for: manifests, single chunks and copies of volumes, each with who needs it. Not thread safe. */
 public final class Roots {
     private static final String MANIFEST = "m";
@@ -28,9 +29,27 @@ public final class Roots {
     private static final List<String> OTHERS = List.of(RingSnapshot.KEY, HostDirectory.FORMER, "cluster");
 
     private static final Set<Kind<?>> WITHOUT_CHUNKS = Set.of(
-            Kind.HOSTS, Kind.ALIVE, Kind.STOPPED, Kind.HOST_NAMES, Kind.REMOVED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.GUARDS,
-            Kind.ARRIVALS, Kind.LEFT_BEHIND, Kind.RECLAIMS, Kind.DEPLOYMENTS, Kind.REVISIONS, Kind.PLANS, Kind.QUOTAS, Kind.PLACEMENTS, Kind.BOOKINGS,
-            Kind.MIGRATIONS, Kind.SETTINGS);
+            Kind.HOSTS,
+            Kind.ALIVE,
+            Kind.STOPPED,
+            Kind.HOST_NAMES,
+            Kind.REMOVED,
+            Kind.DRAINS,
+            Kind.COPIES,
+            Kind.LABELS,
+            Kind.FENCED,
+            Kind.GUARDS,
+            Kind.ARRIVALS,
+            Kind.LEFT_BEHIND,
+            Kind.RECLAIMS,
+            Kind.DEPLOYMENTS,
+            Kind.REVISIONS,
+            Kind.PLANS,
+            Kind.QUOTAS,
+            Kind.PLACEMENTS,
+            Kind.BOOKINGS,
+            Kind.MIGRATIONS,
+            Kind.SETTINGS);
 
     /** By a letter for the kind and the id in hex. */
     private final Map<String, String> needed = new TreeMap<>();
@@ -39,8 +58,8 @@ public final class Roots {
 
     /** Whether an entry of that key may name chunks. */
     public static boolean mayNameChunks(String key) {
-        return Kind.of(key).map(kind -> !WITHOUT_CHUNKS.contains(kind))
-                .orElseGet(() -> OTHERS.stream().noneMatch(other -> other.endsWith("/") ? key.startsWith(other) : key.equals(other)));
+        return Kind.of(key).map(kind -> !WITHOUT_CHUNKS.contains(kind)).orElseGet(() -> OTHERS.stream()
+                .noneMatch(other -> other.endsWith("/") ? key.startsWith(other) : key.equals(other)));
     }
 
     /** Adds those of an entry of the registry; fails with REFUSED if it cannot tell them. */
@@ -48,11 +67,14 @@ public final class Roots {
         String key = entry.key();
         try {
             if (mayNameChunks(key)) {
-                Kind<?> kind = Kind.of(key).orElseThrow(() -> new IllegalArgumentException("this version does not know it"));
+                Kind<?> kind =
+                        Kind.of(key).orElseThrow(() -> new IllegalArgumentException("this version does not know it"));
                 add(kind.read(entry.value()), kind, key);
             }
         } catch (IllegalArgumentException e) {
-            throw new ClusterException(ErrorCode.REFUSED, "nothing is freed, since the registry's entry " + key + " may name chunks: " + e.getMessage());
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "nothing is freed, since the registry's entry " + key + " may name chunks: " + e.getMessage());
         }
     }
 
@@ -94,7 +116,8 @@ public final class Roots {
     }
 
     private void add(List<ResolvedSpec.Disk> disks, ImageLinux linux, String who) {
-        disks.forEach(disk -> Stream.of(disk.manifest(), disk.image(), disk.wanted()).forEach(id -> manifest(id, who)));
+        disks.forEach(
+                disk -> Stream.of(disk.manifest(), disk.image(), disk.wanted()).forEach(id -> manifest(id, who)));
         if (linux != null) {
             files(who, linux.kernel(), linux.initrd(), linux.modules());
         }
@@ -159,7 +182,10 @@ public final class Roots {
                 }
             }
         } catch (IOException e) {
-            throw new IOException("nothing is freed, since it cannot be told what " + who + " needs; remove that if it is lost: " + e.getMessage(), e);
+            throw new IOException(
+                    "nothing is freed, since it cannot be told what " + who + " needs; remove that if it is lost: "
+                            + e.getMessage(),
+                    e);
         }
     }
 }

@@ -1,11 +1,11 @@
 package dev.stardust.vm.catalog;
 
-import java.util.Optional;
-import dev.stardust.vm.spec.Rules;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * The value of the registry key {@code vms/NAME}.
@@ -33,9 +33,20 @@ public record VmEntry(
         Boolean passing,
         String at,
         ResolvedSpec first,
-        SnapshotPolicy snapshots, Rules rules) {
+        SnapshotPolicy snapshots,
+        Rules rules) {
     /** One that the cluster leaves alone. */
-    public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command, Map<String, String> labels, Boolean passing, String at, ResolvedSpec first, SnapshotPolicy snapshots) {
+    public VmEntry(
+            ResolvedSpec spec,
+            String deployment,
+            String host,
+            String asked,
+            String command,
+            Map<String, String> labels,
+            Boolean passing,
+            String at,
+            ResolvedSpec first,
+            SnapshotPolicy snapshots) {
         this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, null);
     }
 
@@ -57,7 +68,8 @@ public record VmEntry(
                 null,
                 said.base(),
                 null,
-                said.snapshots(), said.rules().equals(Rules.NONE) ? null : said.rules());
+                said.snapshots(),
+                said.rules().equals(Rules.NONE) ? null : said.rules());
     }
 
     private static String digest(Object spec) {
@@ -136,7 +148,8 @@ public record VmEntry(
             return Optional.of("it was started with --host");
         }
         return spec.extras().volumes().stream()
-                .filter(volume -> volume.replicated() == null && (volume.readOnly() || asked.from() != Rules.Origin.SNAPSHOT))
+                .filter(volume ->
+                        volume.replicated() == null && (volume.readOnly() || asked.from() != Rules.Origin.SNAPSHOT))
                 .findFirst()
                 .map(volume -> "its volume " + volume.name() + " is on its host alone");
     }

@@ -1,18 +1,19 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
-import dev.stardust.vm.worker.EventSink;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.concurrent.locks.LockSupport;
-import java.util.Map;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.util.concurrent.TimeUnit;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.chunk.volume.WriteBatch;
+import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
+import dev.stardust.vm.worker.EventSink;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
 /**
  * In a worker: what a guest writes to a replicated volume, on its way to the node. It is noted in a file, which is given to the node by
  * renaming it; the node deletes that once other hosts have it. A flush waits for that. Thread safe.

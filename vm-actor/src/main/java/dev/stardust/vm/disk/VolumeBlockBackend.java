@@ -1,14 +1,14 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.vm.worker.EventSink;
-import java.nio.file.Path;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.volume.ChunksAwaitedException;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.hypervisor.virtio.blk.BackendFullException;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
 /** A volume behind a virtio-blk device. */
@@ -59,7 +59,11 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void write(long offset, long address, int length) throws IOException {
         try {
-            if (outbox == null) { volume.write(offset, address, length); } else { outbox.write(offset, address, length); }
+            if (outbox == null) {
+                volume.write(offset, address, length);
+            } else {
+                outbox.write(offset, address, length);
+            }
         } catch (IOException e) {
             throw forDevice(e);
         }
@@ -68,7 +72,11 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void writeZeroes(long offset, long length) throws IOException {
         try {
-            if (outbox == null) { volume.zero(offset, length); } else { outbox.zero(offset, length); }
+            if (outbox == null) {
+                volume.zero(offset, length);
+            } else {
+                outbox.zero(offset, length);
+            }
         } catch (IOException e) {
             throw forDevice(e);
         }
@@ -82,7 +90,11 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void flush() throws IOException {
         try {
-            if (outbox == null) { volume.flush(); } else { outbox.flush(); }
+            if (outbox == null) {
+                volume.flush();
+            } else {
+                outbox.flush();
+            }
         } catch (IOException e) {
             throw forDevice(e);
         }
@@ -97,6 +109,8 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public void close() throws IOException {
-        try (outbox) { volume.close(); }
+        try (outbox) {
+            volume.close();
+        }
     }
 }

@@ -1,10 +1,10 @@
 package dev.stardust.vm.spec;
 
-import java.util.TreeMap;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * A deployment: a name and its VMs, one {@link VmSpec} for each replica.
@@ -44,8 +44,8 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         String name = fields.requiredText("name", VmFields.NAME, VmFields.NAME_RULE);
         List<Node> groups = fields.list("vms", MAX_VMS);
         String spread = fields.flag("spread", false) ? name : null;
- Update update = Update.read(fields);
- fields.finish();
+        Update update = Update.read(fields);
+        fields.finish();
         if (groups.isEmpty() && !fields.has("vms")) {
             fields.error("vms", "this field is needed: a list of VMs");
         } else if (groups.isEmpty()) {
@@ -69,7 +69,7 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
             fields.error("vms", "at most " + MAX_VMS + " VMs are allowed in one deployment");
         }
         unused.keySet().forEach(entry -> fields.error("vms", "there is no entry " + entry + " with a count"));
- errors.throwIfAny();
- return new DeploymentSpec(name, vms, update);
+        errors.throwIfAny();
+        return new DeploymentSpec(name, vms, update);
     }
 }

@@ -3,8 +3,9 @@ package dev.stardust.vm.spec;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.regex.Pattern;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
+
 /**
  * How the cluster looks after a VM. No part of what the VM is made of.
  *
@@ -27,15 +28,18 @@ public record Rules(
         String with,
         boolean apart) {
     /** Of a VM whose file says nothing. */
-    public static final Rules NONE = new Rules(Restart.NEVER, 0, Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+    public static final Rules NONE =
+            new Rules(Restart.NEVER, 0, Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
 
     /** Name or text of a host's label. */
     public static final Pattern LABEL = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._/-]{0,62}");
 
     public static final int MOST_LABELS = 32;
-    public static final String LABEL_RULE = "a label's name and text are 1 to 63 of letters, digits, '.', '_', '/' and '-'";
+    public static final String LABEL_RULE =
+            "a label's name and text are 1 to 63 of letters, digits, '.', '_', '/' and '-'";
 
-    private static final Pattern RESTART = Pattern.compile("never|no|always|unless-stopped|on-failure(:[1-9][0-9]{0,3})?");
+    private static final Pattern RESTART =
+            Pattern.compile("never|no|always|unless-stopped|on-failure(:[1-9][0-9]{0,3})?");
     private static final Pattern FROM = Pattern.compile("image|snapshot|host");
     private static final int HIGHEST_PRIORITY = 1_000;
 
@@ -63,8 +67,9 @@ public record Rules(
 
     /** Those of a VM; what is wrong is noted in the reader. */
     static Rules read(FieldReader vm) {
-        List<String> restart = List.of(vm.text("restart", "never", RESTART, "never, always, unless-stopped or on-failure[:N]")
-                .split(":", -1));
+        List<String> restart =
+                List.of(vm.text("restart", "never", RESTART, "never, always, unless-stopped or on-failure[:N]")
+                        .split(":", -1));
         Restart when = restart.get(0).equals("no") ? Restart.NEVER : Restart.valueOf(constant(restart.get(0)));
         Origin from = Origin.valueOf(constant(vm.text("restartFrom", "image", FROM, "image, snapshot or host")));
         if (vm.has("restartFrom") && when == Restart.NEVER) {

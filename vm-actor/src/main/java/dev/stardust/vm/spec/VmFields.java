@@ -53,7 +53,6 @@ final class VmFields {
             .map(protocol -> protocol.name().toLowerCase(Locale.ROOT))
             .collect(Collectors.joining("|")));
 
-    
     private static final Map<String, CpuTemplate> CPU_NAMES = Arrays.stream(CpuTemplate.values())
             .collect(Collectors.toMap(VmFields::cpuName, template -> template, (one, other) -> one, TreeMap::new));
 
@@ -136,7 +135,9 @@ final class VmFields {
                 labels,
                 spread,
                 hypervisor,
-                workload, snapshots, rules);
+                workload,
+                snapshots,
+                rules);
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
                         .mapToObj(i -> spec.named(name + "-" + i))

@@ -36,7 +36,8 @@ public record VmSpec(
         String spread,
         Hypervisor hypervisor,
         Workload workload,
-        @JsonIgnore SnapshotPolicy snapshots, @JsonIgnore Rules rules) {
+        @JsonIgnore SnapshotPolicy snapshots,
+        @JsonIgnore Rules rules) {
     public VmSpec {
         disks = List.copyOf(disks);
         networks = List.copyOf(networks);
@@ -44,9 +45,37 @@ public record VmSpec(
     }
 
     /** One that the cluster leaves alone. */
-    public VmSpec(String name, String base, int memoryMib, Cpus cpus, Boot boot, List<Disk> disks, List<Network> networks, Extras extras,
-            boolean strict, Map<String, String> labels, String spread, Hypervisor hypervisor, Workload workload, SnapshotPolicy snapshots) {
-        this(name, base, memoryMib, cpus, boot, disks, networks, extras, strict, labels, spread, hypervisor, workload, snapshots, Rules.NONE);
+    public VmSpec(
+            String name,
+            String base,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            List<Disk> disks,
+            List<Network> networks,
+            Extras extras,
+            boolean strict,
+            Map<String, String> labels,
+            String spread,
+            Hypervisor hypervisor,
+            Workload workload,
+            SnapshotPolicy snapshots) {
+        this(
+                name,
+                base,
+                memoryMib,
+                cpus,
+                boot,
+                disks,
+                networks,
+                extras,
+                strict,
+                labels,
+                spread,
+                hypervisor,
+                workload,
+                snapshots,
+                Rules.NONE);
     }
 
     /** One of which snapshots are made only when they are asked for. */
@@ -123,6 +152,8 @@ public record VmSpec(
                 labels,
                 spread,
                 hypervisor,
-                workload, snapshots, rules);
+                workload,
+                snapshots,
+                rules);
     }
 }

@@ -67,8 +67,16 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     private static VolumeMount volume(FieldReader fields) {
         String name = fields.requiredText("name", ANY, "a volume's name");
         note(fields, "name", name.isEmpty() ? "" : VolumeMount.wrongName(name));
-        boolean replicated = fields.text("durability", "local", DURABILITY, "local or replicated").equals("replicated");
-        VolumeMount volume = new VolumeMount(name, path(fields), fields.flag("readOnly", false), sizeMib(fields), null, null, replicated ? true : null);
+        boolean replicated = fields.text("durability", "local", DURABILITY, "local or replicated")
+                .equals("replicated");
+        VolumeMount volume = new VolumeMount(
+                name,
+                path(fields),
+                fields.flag("readOnly", false),
+                sizeMib(fields),
+                null,
+                null,
+                replicated ? true : null);
         if (replicated && volume.readOnly()) {
             fields.error("durability", "it is for the VM that writes to the volume: leave it out here");
         }

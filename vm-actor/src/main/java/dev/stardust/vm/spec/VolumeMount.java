@@ -17,7 +17,8 @@ import java.util.regex.Pattern;
  * @param was the name by which the guest knows its disk, where that had another when the guest was saved; else null
  * @param replicated true if what the guest has flushed is on other hosts too; else null
  */
-public record VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
+public record VolumeMount(
+        String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
     /** What a volume has whose size nobody says. */
     public static final int DEFAULT_SIZE_MIB = 10 << 10;
 
@@ -126,8 +127,9 @@ public record VolumeMount(String name, String path, boolean readOnly, int sizeMi
                 false,
                 sizeMib,
                 content,
-                was == null ? name : was, replicated);
- }
+                was == null ? name : was,
+                replicated);
+    }
 
     /** What the guest knows the disk by: 20 characters, all that virtio has room for. */
     public String serial() {

@@ -1,8 +1,8 @@
 package dev.stardust.vm.spec;
 
-import java.util.stream.Stream;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The fields of a VM that tell what runs in its guest. */
 final class WorkloadFields {
@@ -59,10 +59,14 @@ final class WorkloadFields {
         boolean heartbeat = health.flag("heartbeat", false);
         if (command.isEmpty() && !health.has("port") && !heartbeat) {
             health.error("command", "this field is needed: the program and its arguments; or port, or heartbeat");
-        } else if (Stream.of(!command.isEmpty(), port > 0, heartbeat).filter(given -> given).count() > 1) {
+        } else if (Stream.of(!command.isEmpty(), port > 0, heartbeat)
+                        .filter(given -> given)
+                        .count()
+                > 1) {
             health.error(port > 0 ? "port" : "heartbeat", "a check is one of command, port and heartbeat");
         }
-        HealthCheck check = new HealthCheck(command.isEmpty() ? List.of(AGENT, "--check", Integer.toString(port)) : command,
+        HealthCheck check = new HealthCheck(
+                command.isEmpty() ? List.of(AGENT, "--check", Integer.toString(port)) : command,
                 health.wholeNumber("intervalS", DEFAULT_INTERVAL_S, 1, MAX_SECONDS),
                 health.wholeNumber("timeoutS", DEFAULT_TIMEOUT_S, 1, MAX_SECONDS),
                 health.wholeNumber("retries", DEFAULT_RETRIES, 1, MAX_RETRIES));

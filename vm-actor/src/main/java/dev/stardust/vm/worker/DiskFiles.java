@@ -18,13 +18,21 @@ import java.nio.file.Path;
  * @param replicated whether a flush waits for other hosts
  */
 public record DiskFiles(
-        String extents, String delta, int ground, int top, String serial, boolean readOnly, DiskLimit limit, boolean replicated) {
- public DiskFiles {
+        String extents,
+        String delta,
+        int ground,
+        int top,
+        String serial,
+        boolean readOnly,
+        DiskLimit limit,
+        boolean replicated) {
+    public DiskFiles {
         limit = limit == null ? DiskLimit.NONE : limit;
     }
 
     /** One that is on this host alone. */
-    public DiskFiles(String extents, String delta, int ground, int top, String serial, boolean readOnly, DiskLimit limit) {
+    public DiskFiles(
+            String extents, String delta, int ground, int top, String serial, boolean readOnly, DiskLimit limit) {
         this(extents, delta, ground, top, serial, readOnly, limit, false);
     }
 

@@ -43,11 +43,11 @@ public final class InProcessWorkers implements WorkerLauncher, AutoCloseable {
     }
 
     @Override
- public boolean startsProcesses() {
- return false;
- }
+    public boolean startsProcesses() {
+        return false;
+    }
 
-/** Ends all of them, with their VMs. */
+    /** Ends all of them, with their VMs. */
     @Override
     public void close() {
         started.forEach(WorkerThread::kill);

@@ -1,11 +1,11 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.device.DeviceSetup;
 import dev.stardust.vm.disk.DiskOpener;
+import dev.stardust.vm.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -33,7 +33,8 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
         List<BlockBackend> disks = new ArrayList<>();
         for (DiskFiles files : spec.disks()) {
             VolumeBlockBackend disk = opener.open(files.layers(), files.readOnly(), events);
-            disks.add(opened.add(files.replicated() ? disk.replicated(Path.of(files.delta()).getParent(), events) : disk));
+            disks.add(opened.add(
+                    files.replicated() ? disk.replicated(Path.of(files.delta()).getParent(), events) : disk));
         }
         return disks;
     }

@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import java.util.List;

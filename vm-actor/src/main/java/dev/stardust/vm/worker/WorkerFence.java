@@ -1,16 +1,18 @@
 package dev.stardust.vm.worker;
 
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+
 /** When the workers that end with their host's lease are killed. Of the thread of {@link Workers}. */
 final class WorkerFence {
     /** Of a node that has not said yet. */
     private static final long UNKNOWN = -1;
 
-    private static final String ENDED = "it was ended since its host had lost touch with the cluster, which may start it elsewhere";
+    private static final String ENDED =
+            "it was ended since its host had lost touch with the cluster, which may start it elsewhere";
 
     private long atNs = UNKNOWN;
 
@@ -26,7 +28,9 @@ final class WorkerFence {
     /** Completes when a worker that is to get a VM has heard it. */
     CompletableFuture<?> arm(WorkerHandle worker) {
         if (atNs == UNKNOWN || hasPassed(atNs)) {
-            throw new WorkerException(WorkerException.Code.CONFLICT, "its host has no lease of the cluster, so it may run elsewhere: see 'stardust cluster status'");
+            throw new WorkerException(
+                    WorkerException.Code.CONFLICT,
+                    "its host has no lease of the cluster, so it may run elsewhere: see 'stardust cluster status'");
         }
         return tell(worker);
     }

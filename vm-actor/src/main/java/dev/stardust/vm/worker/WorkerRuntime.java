@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.sandbox.Seccomp;

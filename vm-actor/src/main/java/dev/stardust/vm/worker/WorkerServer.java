@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -121,7 +121,8 @@ final class WorkerServer implements AutoCloseable {
             } else if (request.op().equals(Protocol.SHUTDOWN)) {
                 shutdown(connection, request);
             } else if (request.op().equals(Protocol.FENCE) && timer != null) {
-                timer.set(WorkerCodec.fromTree(request.body(), Protocol.Fence.class).atNs());
+                timer.set(WorkerCodec.fromTree(request.body(), Protocol.Fence.class)
+                        .atNs());
                 reply(connection, request, WorkerCodec.emptyBody());
             } else {
                 ops.handle(request.op(), request.body()).whenComplete((body, failure) -> {

@@ -67,8 +67,12 @@ public record WorkerSettings(
             .toList();
 
     /** For workers that seal pages: only the second compiler has AES done by the processor. It takes what is hottest alone. */
-    public static final List<String> SEALING_JAVA_OPTIONS = List.of("-XX:TieredStopAtLevel=4", "-XX:Tier4InvocationThreshold=50000",
-            "-XX:Tier4MinInvocationThreshold=6000", "-XX:Tier4CompileThreshold=150000", "-XX:Tier4BackEdgeThreshold=400000");
+    public static final List<String> SEALING_JAVA_OPTIONS = List.of(
+            "-XX:TieredStopAtLevel=4",
+            "-XX:Tier4InvocationThreshold=50000",
+            "-XX:Tier4MinInvocationThreshold=6000",
+            "-XX:Tier4CompileThreshold=150000",
+            "-XX:Tier4BackEdgeThreshold=400000");
 
     /** How large the heap of a worker may become. */
     static String heap(WorkerUse use) {

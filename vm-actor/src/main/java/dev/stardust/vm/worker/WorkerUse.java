@@ -28,7 +28,9 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
 
     /** Whether its VM starts sooner than a worker does, and needs no files but those in its folder. */
     boolean takesSpare() {
-        return only != null && !fenced && only.base() != null
+        return only != null
+                && !fenced
+                && only.base() != null
                 && !only.arrives()
                 && only.disks().stream()
                         .allMatch(disk -> Path.of(disk.extents()).startsWith(only.folder()));

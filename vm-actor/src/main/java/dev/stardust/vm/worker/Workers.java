@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import java.io.IOException;
@@ -129,7 +129,8 @@ public final class Workers implements AutoCloseable {
      *
      * @param permit null, or for a worker that ends with the host's lease: asked once that will, and fails if the VM may not be here
      */
-    public CompletionStage<RemoteMachine> create(CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
+    public CompletionStage<RemoteMachine> create(
+            CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
         return make(Protocol.CREATE, spec, strict, permit);
     }
 
@@ -139,24 +140,30 @@ public final class Workers implements AutoCloseable {
     }
 
     /** As the other, with a permit as {@link #create} takes it. */
-    public CompletionStage<RemoteMachine> start(CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
+    public CompletionStage<RemoteMachine> start(
+            CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
         return make(Protocol.START, spec, strict, permit);
     }
 
     /** Has the kernel kill the workers of VMs with permits at that time of a {@link DeadManTimer}; completes when all have heard it. */
     public CompletionStage<Void> fence(long atNs) {
-        return call(() -> fence.move(atNs, slots.values().stream()
-                .filter(slot -> slot.fenced && (slot.found || slot.ready.isDone()))
-                .map(slot -> slot.handle)));
+        return call(() -> fence.move(
+                atNs,
+                slots.values().stream()
+                        .filter(slot -> slot.fenced && (slot.found || slot.ready.isDone()))
+                        .map(slot -> slot.handle)));
     }
 
-    private CompletionStage<RemoteMachine> make(String op, CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
+    private CompletionStage<RemoteMachine> make(
+            String op, CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
         return call(() -> {
             if (machines.containsKey(spec.vm())) {
                 throw new WorkerException(
                         WorkerException.Code.CONFLICT, "VM " + spec.vm() + " runs on this host already");
             }
-            WorkerUse use = permit == null ? WorkerUse.of(spec, strict) : WorkerUse.of(spec, strict).behindFence();
+            WorkerUse use = permit == null
+                    ? WorkerUse.of(spec, strict)
+                    : WorkerUse.of(spec, strict).behindFence();
             Slot slot = strict ? slotOfItsOwn(use) : slotWithRoom(use);
             slot.creating++;
             if (!strict && !hasRoom(slot)) {
@@ -167,7 +174,9 @@ public final class Workers implements AutoCloseable {
             // In this order: a worker that lives after it was armed proves that the lease has not ended since.
             CompletableFuture<?> allowed = permit == null
                     ? slot.ready
-                    : slot.ready.thenComposeAsync(ready -> fence.arm(slot.handle), loop).thenCompose(armed -> permit.get());
+                    : slot.ready
+                            .thenComposeAsync(ready -> fence.arm(slot.handle), loop)
+                            .thenCompose(armed -> permit.get());
             return allowed.thenCompose(ready -> slot.handle.request(op, spec))
                     .handleAsync((reply, failure) -> created(slot, spec, failure), loop);
         });
@@ -450,7 +459,10 @@ public final class Workers implements AutoCloseable {
                 && (slot.strict
                         || slot.retired
                         || slots.values().stream()
-                                .anyMatch(other -> other != slot && other.qemu == slot.qemu && other.fenced == slot.fenced && hasRoom(other)))) {
+                                .anyMatch(other -> other != slot
+                                        && other.qemu == slot.qemu
+                                        && other.fenced == slot.fenced
+                                        && hasRoom(other)))) {
             WorkersLoop.unattended(end(slot, false));
         }
     }
@@ -557,7 +569,7 @@ public final class Workers implements AutoCloseable {
 
         @Override
         public void died(WorkerHandle worker, String how) {
- String reason = fence.death(worker.id(), how);
+            String reason = fence.death(worker.id(), how);
             String logTail = WorkerProcess.logTail(worker.folder());
             slots.remove(worker.id());
             if (!slot.ending) {

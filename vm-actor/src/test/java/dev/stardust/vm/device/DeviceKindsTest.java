@@ -72,7 +72,8 @@ class DeviceKindsTest {
     @Test
     void aLinuxWithAnAgentHasWhatThatNeeds() throws IOException {
         assertEquals(Map.of(), made(new Site(false, false), null));
-        assertEquals(Map.of("rng", "true", "vsock", "{\"agent\":\"/vm/vsock.sock\"}"), made(new Site(false, true), null));
+        assertEquals(
+                Map.of("rng", "true", "vsock", "{\"agent\":\"/vm/vsock.sock\"}"), made(new Site(false, true), null));
         assertEquals(Map.of("rng", "true"), made(new Site(true, true), null));
         assertEquals(
                 Map.of("rng", "x", "vsock", "/vm/vsock.sock", "balloon", "x", "cd", "/vm/x", "console", "x"),

@@ -58,7 +58,8 @@ class CloneNetworkTest {
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.7 dev eth0"));
                     renew(spoken, "10.9.0.3/24,10.9.0.1"); // Another VM of the same name has the same cards.
                     String said = guest.run("ip addr show eth0");
-                    assertTrue(said.contains(FIRST) && said.contains("10.9.0.3/24") && !said.contains("10.9.0.2/"), said);
+                    assertTrue(
+                            said.contains(FIRST) && said.contains("10.9.0.3/24") && !said.contains("10.9.0.2/"), said);
                     assertTrue(guest.run("ip addr show eth1").contains(SECOND), said);
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.1 dev eth0"), said);
                 }
