@@ -13,8 +13,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -242,6 +244,49 @@ class CollectionTest {
             SweepReport left = store.collect(roots(kept), segment -> false, true);
             assertEquals(0, left.freedBytes(), left.toString());
             assertTrue(left.deadBytes() * 3 <= left.liveBytes(), left.toString());
+        }
+    }
+
+    @Test
+    void aMarkingFreesInPlaceAndKeepsWhatCameMeanwhile() throws IOException {
+        List<ChunkId> ids;
+        Set<ChunkId> kept = new HashSet<>();
+        try (ChunkStore store = open()) {
+            ids = fill(store, 0, 500);
+            ChunkLocation first = store.locate(ids.get(0)).orElseThrow();
+            Marking marking = store.mark();
+            kept.addAll(everyThird(ids));
+            kept.forEach(marking::keep);
+            kept.addAll(fill(store, 490, 510));
+            assertTrue(marking.free().freedBytes() > 300 * 9_000);
+            assertEquals(first, store.locate(ids.get(0)).orElseThrow());
+            kept.addAll(fill(store, 1, 2));
+        }
+        try (ChunkStore store = open()) {
+            for (int i = 0; i < ids.size(); i++) {
+                assertArrayEquals(
+                        kept.contains(ids.get(i)) ? data(i) : null,
+                        store.get(ids.get(i)).orElse(null),
+                        "chunk " + i);
+            }
+            assertEquals(kept.size(), store.stats().chunks());
+        }
+    }
+
+    @Test
+    void aMarkingFreesNothingWhileAnEarlierWriterWorksOrAfterALaterOneBegan() throws IOException {
+        try (ChunkStore store = open()) {
+            List<ChunkId> ids = fill(store, 0, 5);
+            WriterLease writer = store.lease();
+            Marking first = store.mark();
+            assertThrows(IOException.class, first::free);
+            writer.close();
+            assertTrue(first.isSettled());
+            Marking second = store.mark();
+            assertThrows(IOException.class, first::free);
+            assertEquals(ids.size(), store.stats().chunks());
+            second.free();
+            assertEquals(0, store.stats().chunks());
         }
     }
 }

@@ -27,6 +27,10 @@ import javax.net.ssl.SSLSocketFactory;
 /** Talks to a node's HTTP API. {@code HttpURLConnection} because {@code java.net.http} costs 650 ms more to load. */
 public final class ApiClient {
     static final ObjectMapper JSON = Api.JSON;
+    /** After a request with a body, the JDK does not hand out that of a 401. */
+    private static final String WRONG_TOKEN =
+            "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE";
+
     private static final int CONNECT_TIMEOUT_MS = 5_000;
     private static final int READ_TIMEOUT_MS = 120_000;
 
@@ -214,11 +218,7 @@ public final class ApiClient {
                             + ": start one with 'stardust node start', or name another with --node",
                     e);
         } catch (HttpRetryException e) {
-            // What a 401 comes as, without its body, after a request with one.
-            throw new CliException(
-                    CliException.REFUSED,
-                    "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE",
-                    e);
+            throw new CliException(CliException.REFUSED, WRONG_TOKEN, e);
         } catch (SSLException e) {
             throw new CliException(
                     CliException.REFUSED,
@@ -255,6 +255,9 @@ public final class ApiClient {
             }
         } catch (IOException e) {
             // Not our error form: fall through to the status.
+        }
+        if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
+            return new CliException(CliException.REFUSED, WRONG_TOKEN);
         }
         return new CliException(
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());

@@ -61,7 +61,7 @@ class ApiServerTest {
         HttpURLConnection http = (HttpURLConnection)
                 URI.create("http://" + address + "/v1/vms/web/stop").toURL().openConnection();
         http.setRequestMethod("POST");
-        assertEquals(HttpURLConnection.HTTP_FORBIDDEN, http.getResponseCode());
+        assertEquals(HttpURLConnection.HTTP_UNAUTHORIZED, http.getResponseCode());
         assertEquals(List.of(), stopped);
 
         assertEquals(

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentSteps.Order;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.spec.Update;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -86,5 +87,42 @@ final class DeploymentStepsTest {
         DeploymentSteps none = new DeploymentSteps(List.of(step("left", VmChange.Kind.GONE)));
         assertEquals(List.of(), none.begin());
         assertTrue(none.ended());
+    }
+
+    private static DeploymentSteps rolling(int atOnce, boolean rollback) {
+        return new DeploymentSteps(
+                List.of(
+                        step("a", VmChange.Kind.RESTART),
+                        step("b", VmChange.Kind.RESTART),
+                        step("c", VmChange.Kind.RESTART),
+                        step("over", VmChange.Kind.STOP)),
+                new Update(atOnce, 1, 10, rollback, false));
+    }
+
+    @Test
+    void anUpdateChangesSoManyAtATimeAndStopsOthersLast() {
+        DeploymentSteps steps = rolling(2, true);
+        List<Order> first = steps.begin();
+        assertEquals(List.of("RUN_AS a", "RUN_AS b"), words(first));
+        List<Order> third = allDone(steps, first.subList(0, 1));
+        assertEquals(List.of("RUN_AS c"), words(third));
+        assertEquals(List.of(), allDone(steps, third));
+        assertEquals(List.of("STOP over"), words(allDone(steps, first.subList(1, 2))));
+    }
+
+    @Test
+    void aFailedUpdateTakesBackWhatItReachedOrHaltsThere() {
+        DeploymentSteps steps = rolling(1, true);
+        Order second = allDone(steps, steps.begin()).get(0);
+        List<Order> back = steps.answered(second, failed(second));
+        assertEquals(List.of("BACK a", "BACK b"), words(back));
+        assertEquals(List.of(), allDone(steps, back));
+        steps.undone(true);
+        assertTrue(steps.message().contains("rolled back: 2 changed"), steps.message());
+
+        DeploymentSteps halting = rolling(1, false);
+        Order first = halting.begin().get(0);
+        assertEquals(List.of(), halting.answered(first, failed(first)));
+        assertTrue(halting.ended() && halting.message().contains("halted"), halting.message());
     }
 }

@@ -4,11 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Rules;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
@@ -123,5 +126,55 @@ final class PlacerTest {
             assertTrue(used[i] <= capacities.get(i));
             assertTrue(smallest > capacities.get(i) - used[i], "a refused VM would have fitted");
         }
+    }
+
+    private static List<String> placedBy(String... placements) {
+        List<HostView> hosts = Stream.of("a", "b", "c")
+                .map(id -> new HostView(
+                        id,
+                        id,
+                        HostState.ALIVE,
+                        1000,
+                        id.equals("a") ? 0 : 500,
+                        0,
+                        List.of("kvm"),
+                        Map.of(),
+                        Set.of(),
+                        false,
+                        Map.of("is", id)))
+                .toList();
+        List<Demand> demands = new ArrayList<>();
+        for (String placement : placements) {
+            Rules rules = DeploymentSpec.parse("d.yaml", "{name: d, vms: [{name: x, placement: {" + placement + "}}]}")
+                    .vms()
+                    .get(0)
+                    .rules();
+            demands.add(new Demand(
+                    "vm" + demands.size(),
+                    host -> 200,
+                    "",
+                    "",
+                    rules.apart() ? "web" : "",
+                    Set.of(),
+                    rules,
+                    Map.of(),
+                    Set.of()));
+        }
+        return Placer.place(hosts, demands).stream()
+                .map(one -> one instanceof Decision.Placed placed ? placed.hostId() : "none")
+                .toList();
+    }
+
+    @Test
+    void whatIsRequiredBindsAndWhatIsPreferredGivesWay() {
+        assertEquals(List.of("c", "c", "none"), placedBy("require: {is: c}", "require: {is: c}", "require: {is: c}"));
+        assertEquals(List.of("c", "c", "a"), placedBy("prefer: {is: c}", "prefer: {is: c}", "prefer: {is: c}"));
+    }
+
+    @Test
+    void vmsAreKeptTogetherOrApart() {
+        assertEquals(List.of("b", "b"), placedBy("require: {is: b}", "with: vm0"));
+        assertEquals(
+                List.of("a", "b", "c", "none"), placedBy("apart: true", "apart: true", "apart: true", "apart: true"));
     }
 }

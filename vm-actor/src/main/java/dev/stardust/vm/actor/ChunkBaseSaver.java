@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chaos.fault.Moment;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;

@@ -35,7 +35,7 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         return parse(fileName, text, Map.of());
     }
 
-    /** As the other, with other numbers for the entries of these names, which must have a {@code count}. */
+    /** As the other, with other numbers for the entries of these names, which must be counted. */
     public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
         Map<String, Integer> unused = new TreeMap<>(counts);
         Node document = NodeParser.parse(fileName, text);

@@ -261,10 +261,10 @@ class DeploymentSpecTest {
                         "d.yaml:9:9: vms[1].disks[0].image: this field is needed: an image's name",
                         "d.yaml:9:10: vms[1].disks[0].imagee: unknown field; did you mean image?",
                         "d.yaml:10:5: vms[1].zzz: unknown field; known are name, count, image, base, memory, cpus, cpu,"
-                                + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks, networks, rng, vsock, balloon, cd, console, volumes, restart,"
+                                + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks, networks, rng, vsock, balloon, cd, console, volumes, restart, restartFrom, rebalance, priority, placement,"
                                 + " isolation, labels, spread, hypervisor, command, env, workdir, user, secrets, tty, stdin, health,"
                                 + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, snapshots",
-                        "d.yaml:11:1: replicas: unknown field; known are name, vms, spread"),
+                        "d.yaml:11:1: replicas: unknown field; known are name, vms, spread, update"),
                 errors("d.yaml", text));
     }
 
@@ -276,8 +276,8 @@ class DeploymentSpecTest {
         refused("memory: 8MiB\n    count: 0", "1 to 1000");
         refused("memory: 8MiB\n    count: 1001", "1 to 1000");
         refused(
-                "memory: 8MiB\n    restart: always",
-                "never, the only restart policy for now, is needed, this is 'always'");
+                "memory: 8MiB\n    restart: often",
+                "never, always, unless-stopped or on-failure[:N] is needed, this is 'often'");
         refused("memory: 8MiB\n    isolation: none", "shared or strict");
         refused("memory: 8MiB\n    args: " + "x".repeat(2048), "at most 2047 bytes");
         refused("memory: 8MiB\n    args: \"a\\nb\"", "printable ASCII");

@@ -1,0 +1,48 @@
+package dev.stardust.cluster.event;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class EventLogTest {
+    @TempDir
+    Path folder;
+
+    private EventLog open() throws IOException {
+        return new EventLog(folder.resolve("events.log"), () -> 7);
+    }
+
+    @Test
+    void eventsOutliveTheNodeAndATornLine() throws IOException {
+        try (EventLog log = open()) {
+            log.add("vm", "a", "one\n\033[2J", "ann");
+        }
+        Files.writeString(folder.resolve("events.log"), "{\"number\":2,\"at", StandardOpenOption.APPEND);
+        try (EventLog log = open()) {
+            log.add("vm", "a", "two");
+        }
+        try (EventLog log = open()) {
+            assertEquals(
+                    List.of(
+                            new Happening(1, 7, "vm", "a", "one  [2J", "ann"),
+                            new Happening(2, 7, "vm", "a", "two", "")),
+                    log.after(0));
+        }
+    }
+
+    @Test
+    void onlyTheLatestAreKept() {
+        try (EventLog log = EventLog.inMemory()) {
+            IntStream.range(0, EventLog.KEPT + 3).forEach(i -> log.add("vm", "a", "x"));
+            assertEquals(4, log.after(0).get(0).number());
+            assertEquals(1, log.after(log.last() - 1).size());
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package dev.stardust.cluster.security;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import java.io.IOException;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
+
+class AuthorityTest {
+    private final Instant now = Instant.now();
+    private final Authority ours = Authority.make("ours", now);
+    private final Authority theirs = Authority.make("theirs", now);
+
+    private static X509Certificate[] shown(Credentials node) {
+        return node.getCertificateChain(node.chooseEngineServerAlias("EC", null, null));
+    }
+
+    @Test
+    void aNodeBelievesThoseOfItsAuthorityAlone() throws IOException, CertificateException {
+        Credentials node = new Credentials(ours, "127.0.0.1", () -> now);
+        node.trust()
+                .checkClientTrusted(
+                        shown(new Credentials(Authority.parse(ours.secretText()), "host-b", () -> now)), "EC");
+        assertThrows(CertificateException.class, () -> node.trust()
+                .checkClientTrusted(shown(new Credentials(theirs, "host-b", () -> now)), "EC"));
+        assertThrows(IOException.class, () -> Authority.parse(ours.publicText()));
+    }
+
+    @Test
+    void aCertificateIsRenewedLongBeforeItEnds() {
+        AtomicReference<Instant> clock = new AtomicReference<>(now);
+        Credentials node = new Credentials(ours, "127.0.0.1", clock::get);
+        X509Certificate first = shown(node)[0];
+        clock.set(now.plus(Duration.ofHours(23)));
+        assertEquals(first, shown(node)[0]);
+        clock.set(now.plus(Duration.ofHours(25)));
+        assertNotEquals(first, shown(node)[0]);
+    }
+
+    @Test
+    void aJoinTokenIsGoodForItsClusterUntilItsTime() {
+        JoinToken token =
+                JoinToken.parse(JoinToken.of(ours, now.plusSeconds(60)).text() + "\r\n");
+        token.require(ours, now);
+        assertTrue(assertThrows(ClusterException.class, () -> token.require(ours, now.plusSeconds(60)))
+                .getMessage()
+                .contains("expired"));
+        assertThrows(ClusterException.class, () -> token.require(theirs, now));
+        assertThrows(ClusterException.class, () -> new JoinToken(token.untilS() + 1, token.authority(), token.proof())
+                .require(ours, now));
+        assertThrows(ClusterException.class, () -> JoinToken.parse(token.text().substring(1)));
+    }
+}

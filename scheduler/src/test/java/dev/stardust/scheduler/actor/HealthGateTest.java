@@ -1,0 +1,72 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.vm.actor.GuestView;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Update;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+final class HealthGateTest {
+    private final HealthGate gate = new HealthGate(
+            new Update(1, 5, 20, true, false),
+            new ResolvedSpec(
+                    "vm",
+                    64,
+                    Cpus.ONE,
+                    Boot.TEST_GUEST,
+                    List.of(),
+                    List.of(),
+                    Extras.NONE,
+                    null,
+                    null,
+                    null,
+                    false,
+                    null),
+            0);
+
+    private Optional<Boolean> verdict(VmState state, String health, int restarts, long atS) {
+        return gate.sees(
+                        new VmView(
+                                "vm",
+                                state.label(),
+                                "",
+                                1,
+                                0,
+                                "",
+                                0,
+                                "",
+                                new GuestView(true, health),
+                                null,
+                                true,
+                                restarts),
+                        1_000 * atS)
+                .map(VmReply::ok);
+    }
+
+    @Test
+    void aVmCountsOnceItWasWellLongEnoughWithoutABreak() {
+        assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 1));
+        assertEquals(Optional.empty(), gate.sees(null, 4_000));
+        assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 18));
+        assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 22));
+        assertEquals(Optional.of(true), verdict(VmState.RUNNING, "", 0, 23));
+    }
+
+    @Test
+    void oneThatEndsIsIllOrIsLateFails() {
+        assertEquals(Optional.of(false), verdict(VmState.ENDED, "", 0, 1));
+        assertEquals(Optional.of(false), verdict(VmState.RUNNING, "", 1, 1));
+        assertEquals(Optional.of(false), verdict(VmState.RUNNING, "unhealthy", 0, 1));
+        assertEquals(Optional.empty(), verdict(VmState.STARTING, "", 0, 19));
+        assertEquals(Optional.of(false), verdict(VmState.STARTING, "", 0, 20));
+    }
+}

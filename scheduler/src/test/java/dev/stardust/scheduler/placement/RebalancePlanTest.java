@@ -1,0 +1,109 @@
+package dev.stardust.scheduler.placement;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.spec.Rules;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+final class RebalancePlanTest {
+    private static HostView host(String id, int memoryMib, String zone) {
+        return new HostView(
+                id,
+                id,
+                HostState.ALIVE,
+                memoryMib,
+                0,
+                0,
+                List.of("kvm"),
+                Map.of(),
+                Set.of(),
+                false,
+                Map.of("zone", zone));
+    }
+
+    private static Demand vm(
+            String name, int mib, String group, Map<String, String> require, Map<String, String> prefer) {
+        return new Demand(
+                name,
+                host -> mib,
+                "",
+                "",
+                group,
+                Set.of(),
+                new Rules(Rules.Restart.NEVER, 0, Rules.Origin.IMAGE, false, 0, require, prefer, null, false),
+                Map.of(),
+                Set.of());
+    }
+
+    private static List<HostView> loaded(List<HostView> empty, Collection<RebalancePlan.Candidate> vms) {
+        Map<String, HostView> hosts = new TreeMap<>();
+        empty.forEach(host -> hosts.put(host.id(), host));
+        vms.forEach(vm -> hosts.compute(vm.host(), (id, host) -> host.with(vm.demand())));
+        return List.copyOf(hosts.values());
+    }
+
+    @Test
+    void ofVmsThatGainTheSameTheOneWithFewestBytesMovesAndIsToldWhy() {
+        List<RebalancePlan.Candidate> vms = List.of(
+                new RebalancePlan.Candidate(vm("heavy", 300, "", Map.of(), Map.of()), "a", 200 << 20),
+                new RebalancePlan.Candidate(vm("light", 300, "", Map.of(), Map.of()), "a", 1 << 20));
+        assertEquals(
+                List.of(new RebalancePlan.Step("light", "a", "b", 1 << 20, "a is 60 % full, b 0 %")),
+                RebalancePlan.of(loaded(List.of(host("a", 1000, "x"), host("b", 1000, "x")), vms), vms, 10));
+        assertEquals(
+                List.of(), RebalancePlan.of(loaded(List.of(host("a", 4000, "x"), host("b", 4000, "x")), vms), vms, 10));
+    }
+
+    @Test
+    void aThousandClustersComeToRestAndNoHostIsOverfilled() {
+        int moves = 0;
+        for (int seed = 0; seed < 1_000; seed++) {
+            Random random = new Random(seed);
+            List<HostView> empty = IntStream.range(0, 2 + random.nextInt(10))
+                    .mapToObj(i -> host("h" + i, 1024 << random.nextInt(4), "z" + random.nextInt(2)))
+                    .toList();
+            Map<String, RebalancePlan.Candidate> vms = scattered(empty, random);
+            int budget = 3 * vms.size();
+            List<RebalancePlan.Step> steps;
+            do {
+                steps = RebalancePlan.of(loaded(empty, vms.values()), List.copyOf(vms.values()), 2);
+                steps.forEach(step -> vms.compute(
+                        step.vm(), (name, vm) -> new RebalancePlan.Candidate(vm.demand(), step.to(), vm.bytes())));
+                budget -= steps.size();
+                moves += steps.size();
+                assertTrue(budget >= 0, "no rest with seed " + seed);
+                assertTrue(loaded(empty, vms.values()).stream().allMatch(host -> host.freeMib() >= 0), "seed " + seed);
+            } while (!steps.isEmpty());
+        }
+        assertTrue(moves > 1_000, "moves: " + moves);
+    }
+
+    /** The first hosts get most. */
+    private static Map<String, RebalancePlan.Candidate> scattered(List<HostView> empty, Random random) {
+        Map<String, RebalancePlan.Candidate> vms = new TreeMap<>();
+        for (int i = random.nextInt(30); i > 0; i--) {
+            int mib = 64 << random.nextInt(4);
+            Map<String, String> zone = Map.of("zone", "z" + random.nextInt(2));
+            Demand demand = vm(
+                    "vm" + i,
+                    mib,
+                    random.nextInt(3) == 0 ? "g" + random.nextInt(2) : "",
+                    random.nextInt(8) == 0 ? zone : Map.of(),
+                    random.nextInt(5) == 0 ? zone : Map.of());
+            HostView host = loaded(empty, vms.values()).get(random.nextInt(1 + random.nextInt(empty.size())));
+            if (host.freeMib() >= mib) {
+                vms.put(demand.vm(), new RebalancePlan.Candidate(demand, host.id(), random.nextInt(mib << 20)));
+            }
+        }
+        return vms;
+    }
+}

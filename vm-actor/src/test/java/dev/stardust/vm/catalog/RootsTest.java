@@ -1,0 +1,46 @@
+package dev.stardust.vm.catalog;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkMissingException;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Entry;
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RootsTest {
+    private final Roots roots = new Roots();
+
+    private void add(String key, String value) {
+        roots.add(new Entry(key, value, 1, 1, ""));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"of-a-later-version/x, {}", "vms/a, {"})
+    void anEntryThatIsUnknownOrUnreadableStopsTheCollection(String key, String value) {
+        String message =
+                assertThrows(ClusterException.class, () -> add(key, value)).getMessage();
+        assertTrue(message.contains("nothing is freed") && message.contains(key), message);
+    }
+
+    @Test
+    void aManifestThatCannotBeReadStopsItAndNamesWhoNeedsIt() {
+        add("placements/a", "{}");
+        assertEquals(List.of(), roots.told());
+        roots.manifest("ab".repeat(ChunkId.BYTES), "images/lost");
+        IOException stopped = assertThrows(
+                IOException.class,
+                () -> roots.forEach(
+                        id -> {
+                            throw new ChunkMissingException(id);
+                        },
+                        id -> {}));
+        assertTrue(stopped.getMessage().contains("images/lost"), stopped.getMessage());
+    }
+}

@@ -1,0 +1,67 @@
+package dev.stardust.vm.spec;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RulesTest {
+    private static DeploymentSpec file(String top, String fields) {
+        return DeploymentSpec.parse("d.yaml", "name: d\n" + top + "\nvms:\n  - {name: a, " + fields + "}\n");
+    }
+
+    private static Rules rules(String fields) {
+        return file("", fields).vms().get(0).rules();
+    }
+
+    @Test
+    void aFileThatSaysNothingLeavesItsVmsAlone() {
+        assertEquals(Rules.NONE, rules("memory: 64MiB"));
+        assertEquals(Rules.NONE, rules("restart: never"));
+        assertEquals(Rules.NONE, rules("restart: no"));
+        assertNull(file("", "memory: 64MiB").update());
+    }
+
+    @Test
+    void allRulesAreRead() {
+        assertEquals(
+                new Rules(
+                        Rules.Restart.ON_FAILURE,
+                        3,
+                        Rules.Origin.HOST,
+                        true,
+                        7,
+                        Map.of("zone", "a"),
+                        Map.of("disk", "ssd"),
+                        "db",
+                        true),
+                rules("restart: 'on-failure:3', restartFrom: host, rebalance: false, priority: 7,"
+                        + " placement: {require: {zone: a}, prefer: {disk: ssd}, with: db, apart: true}"));
+        assertEquals(
+                new Update(2, 0, 300, false, false),
+                file("update: {maxUnavailable: 2, healthyS: 0, rollback: false}", "cpus: 1")
+                        .update());
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "restart: sometimes | unless-stopped",
+                "restart: 'on-failure:0' | on-failure[:N]",
+                "restartFrom: image | add 'restart: always'",
+                "restart: always, restartFrom: snapshot | it takes a schedule",
+                "priority: 1001 | priority",
+                "placement: {near: b} | near",
+                "placement: {require: {'a b': c}} | label"
+            })
+    void whatIsWrongIsNamed(String fields, String told) {
+        String message = assertThrows(SpecException.class, () -> rules(fields)).getMessage();
+        assertTrue(message.contains(told), message);
+    }
+}
