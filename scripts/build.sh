@@ -48,7 +48,11 @@ build_tests() {
 # Explicit and sorted: the class archive is valid for exactly one class path.
 class_path() {
   # Bouncy Castle last: its jars are large, and each class that is looked for behind one would open it.
-  printf '%s\n' "$root"/ops/target/ops-*.jar "$LIB"/*.jar | sed -n '/\/bc[a-z]*-jdk/{H;d;};p;${x;s/^\n//;p;}' | paste -sd: - | tr -d '\n'
+  local jar first=() last=()
+  for jar in "$root"/ops/target/ops-*.jar "$LIB"/*.jar; do
+    if [[ ${jar##*/} == bc*-jdk* ]]; then last+=("$jar"); else first+=("$jar"); fi
+  done
+  printf '%s:' "${first[@]}" "${last[@]}" | sed 's/:$//'
 }
 
 java_bin() {
