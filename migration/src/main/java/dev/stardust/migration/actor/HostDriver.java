@@ -1,5 +1,7 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.vm.actor.MovingVolumes;
+import dev.stardust.migration.core.Terms;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -37,13 +39,14 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 public final class HostDriver implements WorkerDriver {
     private static final Duration QUICK = Duration.ofSeconds(15);
-    /** A round may move all of a VM's memory. */
-    private static final Duration LONG = Duration.ofMinutes(10);
+    /** The cores give up before. */
+private static final Duration LONG = Duration.ofSeconds(Terms.LONGEST_S);
 
     private final String self;
     private final Path aeronFolder;
     private final String endpoint;
     private boolean seals;
+private Optional<MovingVolumes> volumes = Optional.empty();
     private final VmHost vmHost;
     private final Workers workers;
     private final ActorRef<HostActor.Command> host;
@@ -69,8 +72,26 @@ public final class HostDriver implements WorkerDriver {
     public CompletionStage<String> offered(String vm, String spec) {
         return vmHost.find(vm)
                 .thenApply(record -> record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class)))
-                .thenApply(is -> Json.write(vmHost.made(is)));
-    }
+                .thenApply(vmHost::made)
+.thenCompose(is -> volumes.map(moving -> moving.offered(is)).orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
+}
+
+@Override
+public CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
+return machine(attempt).request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), QUICK).exceptionally(failure -> {
+throw new IllegalStateException("its worker limits no bandwidth: if an older Stardust started the VM, restart that once", failure);
+});
+}
+
+/** Has volumes move along; said before it is used. */
+public HostDriver taking(MovingVolumes moving) {
+volumes = Optional.of(moving);
+return this;
+}
+
+private CompletionStage<?> withVolumes(Function<MovingVolumes, CompletionStage<?>> work) {
+return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null));
+}
 
     @Override
     public CompletionStage<WorkerResult> run(WorkerCommand command) {
@@ -184,7 +205,8 @@ public final class HostDriver implements WorkerDriver {
                                     () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
                             .at(command.epoch());
                     return vmHost.save(back.in(VmState.RUNNING, ""))
-                            .thenCompose(saved -> machine.place(command.epoch(), ""))
+                            .thenCompose(saved -> withVolumes(moving -> moving.stays(back)))
+.thenCompose(kept -> machine.place(command.epoch(), ""))
                             .thenCompose(placed -> machine.resume())
                             .thenCompose(runs -> stepIfApplies(
                                     attempt.vm(), new VmEvent.OutgoingAborted("the migration did not happen"), back));
@@ -206,7 +228,8 @@ public final class HostDriver implements WorkerDriver {
                     }
                     return vmHost.save(record);
                 })
-                .thenCompose(saved -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
+                .thenCompose(saved -> withVolumes(moving -> moving.arrives(record, command.spec())))
+.thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
                 .thenCompose(machine -> takeIn(record, machine)
                         .thenCompose(in -> machine.request(
                                 MigrationOps.RECEIVE_START,
@@ -241,9 +264,8 @@ public final class HostDriver implements WorkerDriver {
         if (machine.isPresent() && !belongsTo(machine.get().tag(), attempt)) {
             return CompletableFuture.completedFuture(new WorkerResult.Ok());
         }
-        return lookup(attempt.vm())
-                .thenCompose(record -> record.isEmpty()
-                        ? leftOver(attempt, event, machine)
+        return withVolumes(moving -> moving.leaves(attempt.vm()))
+.thenCompose(deleted -> lookup(attempt.vm())) .thenCompose(record -> record.isEmpty() ? leftOver(attempt, event, machine)
                         : stepIfApplies(attempt.vm(), event, null).thenApply(stepped -> (Void) null))
                 .thenCompose(stepped ->
                         machine.isPresent() && workers.machine(attempt.vm()).isPresent()

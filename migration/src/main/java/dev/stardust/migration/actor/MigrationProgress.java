@@ -15,6 +15,7 @@ import java.util.List;
  * @param last whether the last of {@code rounds} was the one with the guest paused
  * @param totalMs since it began, until it ended
  * @param pausedUs how long the guest stood still, as the source's host saw it; 0 while it was not paused
+ * @param estimateMs how long it would stand still after the last round
  */
 public record MigrationProgress(
         boolean known,
@@ -24,8 +25,7 @@ public record MigrationProgress(
         List<RoundStats> rounds,
         boolean last,
         long totalMs,
-        long pausedUs)
-        implements ClusterMessage {
+        long pausedUs, long estimateMs) implements ClusterMessage {
     static final MigrationProgress UNKNOWN =
             new MigrationProgress(false, "", "this host knows nothing of it", "", List.of(), false, 0, 0);
 
@@ -33,7 +33,12 @@ public record MigrationProgress(
         rounds = List.copyOf(rounds);
     }
 
-    /** Whether nothing more will happen. */
+    /** One without an estimate. */
+public MigrationProgress(boolean known, String phase, String detail, String outcome, List<RoundStats> rounds, boolean last, long totalMs, long pausedUs) {
+this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
+}
+
+/** Whether nothing more will happen. */
     public boolean ended() {
         return !outcome.isEmpty();
     }

@@ -1,5 +1,9 @@
 package dev.stardust.migration.actor;
 
+import java.util.concurrent.CompletionStage;
+import java.util.Objects;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -53,7 +57,17 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
      *
      * @param spec what the target's host needs to make its machine
      */
-    public record Migrate(Attempt attempt, String spec, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
+    public record Migrate(Attempt attempt, String spec, Terms terms, ActorRef<Answer> replyTo) implements Command, ClusterMessage {
+public Migrate {
+terms = Objects.requireNonNullElse(terms, Terms.USUAL); // What an older version tells.
+}
+
+/** One on the usual terms. */
+public Migrate(Attempt attempt, String spec, ActorRef<Answer> replyTo) { this(attempt, spec, null, replyTo); }
+}
+
+/** Call off the migration of a VM that is leaving this host, if it is not too late. */
+public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
 
     /** Whether the migration has begun. */
     public record Answer(ErrorCode code, String message) implements ClusterMessage {}
@@ -82,6 +96,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         private final String vm;
         private final String attempt;
         private final boolean source;
+private int mibPerSecond;
+
 
         Run(MigrationCore core, String vm, String attempt, boolean source) {
             this.core = core;
@@ -150,6 +166,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return newReceiveBuilder()
                 .onMessage(Migrate.class, this::onMigrate)
                 .onMessage(Offered.class, this::onOffered)
+.onMessage(Cancel.class, this::onCancel)
                 .onMessage(GetProgress.class, this::onGetProgress)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
@@ -182,8 +199,21 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         }
         book.open(attempt.id());
         m.order().replyTo().tell(new Answer(null, ""));
-        return begin(MigrationSourceCore.start(attempt, m.spec(), limits), attempt.vm(), attempt.id(), true);
-    }
+        Terms terms = m.order().terms();
+begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
+runs.get(attempt.vm()).mibPerSecond = terms.mibPerSecond();
+return this;
+}
+
+private Behavior<Command> onCancel(Cancel m) {
+Run run = runs.get(m.vm());
+if (run == null || !run.source) {
+m.replyTo().tell(new Answer(ErrorCode.CONFLICT, "VM " + m.vm() + " is not being migrated"));
+return this;
+}
+m.replyTo().tell(new Answer(null, ""));
+return feed(run, new Event.Cancel("it was cancelled"));
+}
 
     private static Answer underWay(String vm) {
         return new Answer(ErrorCode.CONFLICT, "VM " + vm + " is being migrated already: wait until that is over");
@@ -308,7 +338,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     private void apply(Run run, Effect effect) {
         if (effect instanceof Effect.CommitTxn e) {
-            registry.commit(e.txn())
+            registry.commit(VolumeEntry.along(e.txn(), run.vm, registry.now()))
                     .whenComplete((result, failure) -> later(
                             run,
                             failure == null
@@ -335,15 +365,19 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             report(run, e);
         } else if (effect instanceof Effect.RoundReport e) {
             book.round(run.attempt, e.stats(), false);
+book.estimated(run.attempt, e.decision().estimateMs());
         } else if (effect instanceof Effect.Finished e) {
             finish(run, e);
         }
     }
 
     private void command(Run run, WorkerCommand command) {
-        worker.run(command).whenComplete((result, failure) -> {
-            if (failure != null) {
-                later(run, new Event.WorkerFailed(command, Causes.text(failure)));
+        CompletionStage<WorkerResult> done = worker.run(command);
+if (command instanceof WorkerCommand.StartSend start && run.mibPerSecond > 0) {
+int mibPerSecond = run.mibPerSecond;
+done = done.thenCompose(result -> worker.pace(start.attempt(), mibPerSecond).thenApply(paced -> result));
+}
+done.whenComplete((result, failure) -> { if (failure != null) { later(run, new Event.WorkerFailed(command, Causes.text(failure)));
                 return;
             }
             later(run, new Event.WorkerDone(command, result));

@@ -19,6 +19,7 @@ final class ProgressBook {
         private String outcome = "";
         private final List<RoundStats> rounds = new ArrayList<>();
         private boolean last;
+private long estimateMs;
         private long pausedNs;
         private long runsNs;
         private long endedNs;
@@ -51,7 +52,12 @@ final class ProgressBook {
         }
     }
 
-    void paused(String attempt) {
+    void estimated(String attempt, long pauseMs) {
+Page page = pages.get(attempt);
+if (page != null) { page.estimateMs = pauseMs; }
+}
+
+void paused(String attempt) {
         Page page = pages.get(attempt);
         if (page != null && page.pausedNs == 0) {
             page.pausedNs = System.nanoTime();
@@ -89,6 +95,6 @@ final class ProgressBook {
                 page.rounds,
                 page.last,
                 (endNs - page.startedNs) / 1_000_000,
-                page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000);
+                page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000, page.estimateMs);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import java.util.concurrent.CompletableFuture;
@@ -18,4 +19,9 @@ public interface WorkerDriver {
     default CompletionStage<String> offered(String vm, String spec) {
         return CompletableFuture.completedFuture(spec);
     }
+
+/** Has the rounds of a migration that is sending go no faster than that. */
+default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
+return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
+}
 }

@@ -1,5 +1,7 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
@@ -99,7 +101,11 @@ final class SendSession {
         return lastRound;
     }
 
-    /** The last round; {@code paused} is run as soon as the guest is. */
+    synchronized CompletableFuture<Void> pace(int mibPerSecond) {
+return submit("pacing VM " + vm.name(), () -> { out.pace(mibPerSecond); return null; });
+}
+
+/** The last round; {@code paused} is run as soon as the guest is. */
     synchronized CompletableFuture<RoundStats> finish(Runnable paused) {
         if (finalRound == null) {
             int number = ++rounds;
@@ -188,12 +194,16 @@ final class SendSession {
     private RoundStats sendFinalRound(int number, Runnable paused) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
-        machine.pause().toCompletableFuture().join();
+        out.pace(0);
+machine.pause().toCompletableFuture().join();
         paused.run();
         // First, since it ends what the devices and the vCPU have begun, which may write to memory and the log.
         byte[] state = machine.saveState().toCompletableFuture().join().bytes();
-        sendPending();
-        encoder.state(state);
+        // The target's log of a replicated volume goes on where this one ends.
+for (BlockBackend disk : vm.disks()) {
+if (disk instanceof VolumeBlockBackend volume && volume.isReplicated()) { volume.flush(); }
+}
+sendPending(); encoder.state(state);
         RoundCounts counts = encoder.endRound(number, true);
         out.finish();
         return stats(number, counts, bytesBefore, beganNs, 0);

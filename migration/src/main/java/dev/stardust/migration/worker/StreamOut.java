@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import java.util.concurrent.locks.LockSupport;
 import dev.stardust.cluster.stream.PayloadWriter;
 import dev.stardust.cluster.stream.StreamException;
 import dev.stardust.cluster.stream.StreamException.Reason;
@@ -24,6 +25,10 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     private static final long STALL_MS = 60_000;
 
     private static final long CANCEL_MS = 100;
+
+/** So much of a rest is made up for. */
+private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
     private static final DirectBuffer NOTHING = new UnsafeBuffer(new byte[0]);
 
     private final StreamSender sender;
@@ -35,6 +40,8 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     private DirectBuffer source;
     private int sourceOffset;
     private int length;
+private long bytesPerSecond;
+private long nextNs;
 
     StreamOut(StreamSender sender) {
         this.sender = sender;
@@ -44,7 +51,20 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         cancelled = true;
     }
 
-    /** Waits until the target takes part in the stream. */
+    /** No more than that is sent from now on; 0 for any amount. */
+void pace(int mibPerSecond) {
+bytesPerSecond = (long) mibPerSecond << 20;
+nextNs = System.nanoTime();
+}
+
+private void awaitTurn(int bytes) {
+nextNs = Math.max(nextNs, System.nanoTime() - BURST_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+for (long leftNs = nextNs - System.nanoTime(); leftNs > 0 && !cancelled; leftNs = nextNs - System.nanoTime()) {
+LockSupport.parkNanos(leftNs);
+}
+}
+
+/** Waits until the target takes part in the stream. */
     void awaitTarget() {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
         idle.reset();
@@ -107,6 +127,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         source = buffer;
         sourceOffset = offset;
         length = bytes;
+if (bytesPerSecond > 0) { awaitTurn(bytes); }
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
         idle.reset();
         checkCancelled();

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -529,8 +530,7 @@ public final class Member implements AutoCloseable {
                         vmHost,
                         workers,
                         host)
-                .sealing(credentials != null);
-        return Migrations.create(
+                .sealing(credentials != null).taking(new MovingVolumes(identity.hostId(), catalog, vmHost)); return Migrations.create(
                 identity.hostId(),
                 registry,
                 driver,

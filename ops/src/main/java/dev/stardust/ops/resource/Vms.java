@@ -32,7 +32,9 @@ public final class Vms {
                     "/vms/{vm}/migrate", Migrate.class, Migration.class, "Moves a VM to another host while it runs.")
             .asJob();
 
-    /** A word of {@link #SHUT_DOWN}. */
+    public static final Operation<Void, Named> CANCEL_MIGRATION = Operation.delete("/vms/{vm}/migrate", Named.class, "Calls a migration off; answers once the VM is known to stay.");
+
+/** A word of {@link #SHUT_DOWN}. */
     public static final String TIME = "time";
 
     private Vms() {}
@@ -191,17 +193,26 @@ public final class Vms {
      * Where a VM is to go.
      *
      * @param to name or id of the host
+     * @param maxDowntimeMs how long the guest may stand still; missing for what its host allows
+     * @param timeoutS missing for ten minutes
+     * @param mibPerSecond missing for no limit
      */
-    public record Migrate(@Needed String to) {}
+    public record Migrate(@Needed String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
+    /** On the usual terms. */
+    public Migrate(String to) { this(to, null, null, null); }
+    }
 
     /**
      * How far a migration is.
      *
      * @param pausedUs how long the guest stood still
      * @param bytes that were sent
+     * @param estimateMs how long the guest would stand still for what its last round has left
      */
-    public record Migration(
-            String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) {}
+    public record Migration(String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes, long estimateMs) {
+    /** One without an estimate. */
+    public Migration(String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) { this(vm, to, phase, totalMs, pausedUs, rounds, bytes, 0); }
+    }
 
     /**
      * One round over the VM's memory.

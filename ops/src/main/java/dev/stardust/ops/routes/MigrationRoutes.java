@@ -1,5 +1,8 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Named;
+import java.util.Objects;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -34,6 +37,8 @@ final class MigrationRoutes {
 
     private static final Duration LOOK_AT_END = Duration.ofMillis(10);
     private static final int UNANSWERED_LIMIT = 300;
+private static final int MOST_DOWNTIME_MS = 10_000;
+private static final int MOST_MIBS = 99_999;
 
     private final Supplier<Member> node;
 
@@ -42,23 +47,60 @@ final class MigrationRoutes {
     }
 
     void addTo(Routes routes) {
-        routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, call.job()));
-    }
+        routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, terms(call.body()), call.job()));
+routes.on(Vms.CANCEL_MIGRATION, call -> cancel(call.word("vm")));
+}
+
+private static Terms terms(Vms.Migrate asked) {
+return new Terms(within("the downtime in ms", asked.maxDowntimeMs(), MOST_DOWNTIME_MS), within("the timeout in s", asked.timeoutS(), Terms.LONGEST_S), within("the bandwidth in MiB/s", asked.mibPerSecond(), MOST_MIBS));
+}
+
+private static int within(String what, Integer value, int most) {
+if (value != null && (value < 1 || value > most)) {
+throw new ClusterException(ErrorCode.USAGE, what + " is from 1 to " + most + ", not " + value);
+}
+return Objects.requireNonNullElse(value, 0);
+}
+
+private CompletionStage<Named> cancel(String vm) {
+Member member = node.get();
+return member.catalog().current().thenCompose(picture -> {
+String source = picture.placed(vm).host();
+picture.requireUpgraded();
+return member.hosts().<Migrations.Command, Migrations.Answer>ask(source, Migrations.NAME, LOOK_TIMEOUT, "cancelling the migration", told -> new Migrations.Cancel(vm, told))
+.thenCompose(answer -> {
+if (answer.code() != null) { throw new ClusterException(answer.code(), answer.message()); }
+return stayed(member, vm, source, 0);
+});
+});
+}
+
+private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
+return member.catalog().current().thenCompose(picture -> {
+if (!picture.placed(vm).host().equals(source)) {
+throw new ClusterException(ErrorCode.CONFLICT, "it was too late: VM " + vm + " has moved");
+}
+if (looks > UNANSWERED_LIMIT) {
+throw new ClusterException(ErrorCode.TIMEOUT, "the migration of " + vm + " is not over yet: see 'stardust ps'");
+}
+return picture.goingTo(vm).isEmpty() ? CompletableFuture.completedStage(new Named(vm)) : Hosts.later(LOOK_EVERY, () -> stayed(member, vm, source, looks + 1));
+});
+}
 
     /** @param why as {@link Move} takes it */
-    CompletionStage<Migration> migrate(String vm, String toHost, String why, Job job) {
-        Member member = node.get();
+    CompletionStage<Migration> migrate(String vm, String toHost, String why, Terms terms, Job job) { Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
             Placement place = picture.placed(vm);
             String target = picture.hostNamed(toHost);
-            picture.vms().get(vm).spec().requireMovable();
+            picture.requireMovable(vm);
+if (!terms.equals(Terms.USUAL)) { picture.requireUpgraded(); }
             picture.requireAlive(vm);
             if (target.equals(place.host())) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is on " + toHost + " already");
             }
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
             return member.leader()
-                    .decide("booking room on " + toHost, replyTo -> new Move(attempt, why, replyTo))
+                    .decide("booking room on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
                     .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0));
         });
     }
@@ -145,7 +187,7 @@ final class MigrationRoutes {
                     progress.totalMs(),
                     progress.pausedUs(),
                     rounds,
-                    rounds.stream().mapToLong(Round::bytes).sum());
+                    rounds.stream().mapToLong(Round::bytes).sum(), progress.estimateMs());
         }
     }
 }

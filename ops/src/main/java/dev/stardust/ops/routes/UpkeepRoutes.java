@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.migration.core.Terms;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -117,7 +118,7 @@ final class UpkeepRoutes {
         }
         Shift next = plan.moves().get(made.size());
         return migrations
-                .migrate(next.name(), next.to(), "for balance: " + next.why(), new Job(""))
+                .migrate(next.name(), next.to(), "for balance: " + next.why(), Terms.USUAL, new Job(""))
                 .handle((moved, failure) -> made.add(new Shift(
                         next.name(),
                         next.from(),

@@ -54,10 +54,8 @@ public record Balance(HostDesk hosts) {
     /** Why a VM is never moved for balance; empty if it may be. */
     public static Optional<String> fixedBy(Picture picture, VmEntry vm) {
         try {
-            vm.spec().requireMovable();
-        } catch (ClusterException e) {
-            return Optional.of(e.getMessage());
-        }
+            vm.spec().requireSavable(); } catch (ClusterException e) { return Optional.of(e.getMessage()); }
+if (!vm.spec().extras().volumes().isEmpty()) { return Optional.of("it has volumes, which move only when asked"); }
         if (vm.ruled().stays()) {
             return Optional.of("it has 'rebalance: false'");
         }

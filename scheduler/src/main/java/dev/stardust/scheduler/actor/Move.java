@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.migration.core.Terms;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -31,14 +32,18 @@ import org.apache.pekko.actor.typed.ActorRef;
  *
  * @param attempt what to know the migration by
  * @param why words that follow "it was moved"; null if somebody asked for just that
+ * @param terms null for the usual ones
  */
-public record Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
+public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
     /** What a migration may take to be written down; a booking whose migration never is ends by itself. */
     private static final long BOOKED_MS = 60_000;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
 
-    /** One that somebody asked for. */
+    /** One on the usual terms. */
+public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) { this(attempt, why, null, replyTo); }
+
+/** One that somebody asked for. */
     public Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) {
         this(attempt, null, replyTo);
     }
@@ -61,7 +66,8 @@ public record Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> repl
             throw new ClusterException(
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
-        target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
+        picture.requireMovable(name);
+target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
             throw new ClusterException(
                     ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
         });
@@ -98,7 +104,7 @@ public record Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> repl
                         Migrations.NAME,
                         BEGIN_TIMEOUT,
                         "starting the migration of " + attempt.vm(),
-                        told -> new Migrations.Migrate(attempt, spec, told))
+                        told -> new Migrations.Migrate(attempt, spec, terms, told))
                 .thenCompose(answer -> answer.code() == null
                         ? CompletableFuture.completedFuture(null)
                         : unbook(catalog).thenApply(done -> {

@@ -84,7 +84,7 @@ public final class DrainPlan {
             return Optional.of(new Step(vm, Fate.STOPS, "", "the deadline has passed"));
         }
         try {
-            picture.vms().get(vm).spec().requireMovable();
+            picture.requireMovable(vm);
             return Optional.empty();
         } catch (ClusterException e) {
             return Optional.of(new Step(vm, Fate.STAYS, "", e.getMessage()));

@@ -151,29 +151,57 @@ final class HostVolumes {
         return files;
     }
 
+    /** Makes a volume anew as that manifest, or as zeros without a file system. */
+    synchronized void begin(String volume, ChunkId root, long sizeBytes) throws IOException {
+        Path made = fresh(volume);
+        if (root.isZero()) {
+            zeros(made, sizeBytes).close();
+        } else {
+            lieOn(made, root);
+        }
+        putInPlace(volume, made, folder.resolve(volume));
+        resume(volume);
+    }
+
     private void make(VolumeMount volume, Path files) throws IOException {
-        Path made = DurableFolder.create(folder).resolve(NEW + volume.name());
-        FileTree.delete(made);
-        Files.createDirectory(made);
+        Path made = fresh(volume.name());
         if (volume.content() == null) {
             makeEmpty(volume, made);
         } else {
-            ChunkId root = ChunkId.ofHex(volume.content());
-            Manifest content = ManifestStore.read(root, chunks);
-            ExtentMap.writeArriving(made.resolve(EXTENTS), content, root, store);
-            DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root)
-                    .close();
+            lieOn(made, ChunkId.ofHex(volume.content()));
         }
+        putInPlace(volume.name(), made, files);
+    }
+
+    private Path fresh(String volume) throws IOException {
+        Path made = DurableFolder.create(folder).resolve(NEW + volume);
+        FileTree.delete(made);
+        return Files.createDirectory(made);
+    }
+
+    private void lieOn(Path made, ChunkId root) throws IOException {
+        Manifest content = ManifestStore.read(root, chunks);
+        ExtentMap.writeArriving(made.resolve(EXTENTS), content, root, store);
+        DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root).close();
+    }
+
+    private DeltaVolume zeros(Path made, long sizeBytes) throws IOException {
+        Manifest zeros = Manifest.builder(sizeBytes).build();
+        ExtentMap.write(made.resolve(EXTENTS), zeros, ZEROS, store);
+        return DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(zeros, store), ZEROS);
+    }
+
+    private void putInPlace(String volume, Path made, Path files) throws IOException {
         NativeFile.syncDirectory(made);
         if (Files.exists(files)) {
             release(files);
-            Files.move(files, folder.resolve(REPLACED + volume.name()), StandardCopyOption.ATOMIC_MOVE);
+            Files.move(files, folder.resolve(REPLACED + volume), StandardCopyOption.ATOMIC_MOVE);
         }
         try {
             Files.move(made, files, StandardCopyOption.ATOMIC_MOVE);
             NativeFile.syncDirectory(folder);
         } finally {
-            settle(volume.name());
+            settle(volume);
         }
     }
 
@@ -209,11 +237,8 @@ final class HostVolumes {
 
     private void makeEmpty(VolumeMount volume, Path made) throws IOException {
         int mib = volume.sizeMib() == 0 ? VolumeMount.DEFAULT_SIZE_MIB : volume.sizeMib();
-        Manifest zeros = Manifest.builder(mib * BYTES_PER_MIB).build();
-        ExtentMap.write(made.resolve(EXTENTS), zeros, ZEROS, store);
         Path image = made.resolve("image");
-        format(image, zeros.sizeBytes());
-        try (DeltaVolume disk = DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(zeros, store), ZEROS)) {
+        format(image, mib * BYTES_PER_MIB); try (DeltaVolume disk = zeros(made, mib * BYTES_PER_MIB)) {
             copy(image, disk);
             disk.flush();
         }

@@ -214,7 +214,7 @@ public final class Replicas implements AutoCloseable {
                     if (now == null || !Objects.equals(now.head(), before.head())) {
                         throw new ClusterException(ErrorCode.CONFLICT, "its copy has changed meanwhile");
                     }
-                    return now.plus(batch, bytes);
+                    return now.plus(self, batch, bytes);
                 }));
                 Files.delete(file);
                 shipment.failing = false;

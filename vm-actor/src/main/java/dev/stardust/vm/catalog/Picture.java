@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Compare;
@@ -292,4 +293,17 @@ public final class Picture {
                 .map(Map.Entry::getKey)
                 .toList();
     }
+
+/** Fails with REFUSED unless a VM can migrate, with its volumes. */
+public void requireMovable(String vm) {
+    ResolvedSpec spec = vms().get(vm).spec();
+    spec.requireSavable();
+    for (VolumeMount volume : spec.extras().volumes()) {
+        requireUpgraded();
+        if (volume.readOnly() || usersOf(volume.name()).size() > 1) {
+            throw new ClusterException(ErrorCode.REFUSED, "VM " + vm + " cannot move: a volume goes along only with a VM that writes to it and has it alone, and " + volume.name() + " is "
+                    + (volume.readOnly() ? "read-only" : "in " + String.join(", ", usersOf(volume.name()))));
+        }
+    }
+}
 }

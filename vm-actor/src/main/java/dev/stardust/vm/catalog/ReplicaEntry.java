@@ -27,9 +27,8 @@ public record ReplicaEntry(String holder, String base, String head, String since
         return new ReplicaEntry(holder, base, null, null, 0, 0);
     }
 
-    /** The same with one batch more. */
-    public ReplicaEntry plus(String batch, long batchBytes) {
-        return new ReplicaEntry(holder, base, batch, since, bytes + batchBytes, batches + 1);
+    /** The same with one batch more, of that host. */
+public ReplicaEntry plus(String writer, String batch, long batchBytes) { return new ReplicaEntry(writer, base, batch, since, bytes + batchBytes, batches + 1);
     }
 
     /** The same on a manifest that has all of an earlier one in it. */

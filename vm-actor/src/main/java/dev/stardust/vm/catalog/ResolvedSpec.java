@@ -488,7 +488,7 @@ public record ResolvedSpec(
     }
 
     /**
-     * Refuses what cannot go on on another host.
+     * Refuses what cannot go on on another host without taking anything along.
      *
      * @throws ClusterException REFUSED that says why
      */
@@ -498,7 +498,7 @@ public record ResolvedSpec(
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "VM " + name + " has volumes (" + volumeNames()
-                            + "), which stay on their host: it can be neither moved nor kept as a base");
+                            + "), which a base cannot have: keep it by 'snapshot create'");
         }
     }
 

@@ -38,7 +38,10 @@ public final class VolumeBlockBackend implements BlockBackend {
         return new VolumeBlockBackend(volume, new Outbox(volume, folder, events));
     }
 
-    public Volume volume() {
+    /** Whether a flush waits for other hosts. */
+public boolean isReplicated() { return outbox != null; }
+
+public Volume volume() {
         return volume;
     }
 
