@@ -214,7 +214,7 @@ public final class DiskArrivals implements AutoCloseable {
         boolean[] here = {false};
         try {
             store.locating(() -> {
-                Optional<ChunkLocation> at = store.locate(manifest.id(extent));
+                Optional<ChunkLocation> at = store.locateToKeep(manifest.id(extent));
                 for (ArrivingMap map : at.isPresent() ? maps : List.<ArrivingMap>of()) {
                     map.put(extent, at.get());
                 }

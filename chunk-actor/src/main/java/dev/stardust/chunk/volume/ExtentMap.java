@@ -119,7 +119,7 @@ public final class ExtentMap implements Extents {
         b.putLong(e, manifest.offset(i));
         b.putInt(e + 8, manifest.length(i));
         id.put(b, e + ID_AT);
-        Optional<ChunkLocation> found = store.locate(id);
+        Optional<ChunkLocation> found = store.locateToKeep(id);
         if (found.isEmpty() && arriving) {
             return false;
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import java.util.Optional;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -274,6 +275,17 @@ class CollectionTest {
     }
 
     @Test
+void aChunkWhosePlaceIsNotedDuringAMarkingStays() throws IOException {
+try (ChunkStore store = open()) {
+List<ChunkId> ids = fill(store, 0, 2);
+Marking marking = store.mark();
+Optional<ChunkLocation> noted = store.locateToKeep(ids.get(0));
+marking.free();
+assertEquals(List.of(noted, Optional.empty()), List.of(store.locate(ids.get(0)), store.locate(ids.get(1))));
+}
+}
+
+@Test
     void aMarkingFreesNothingWhileAnEarlierWriterWorksOrAfterALaterOneBegan() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 5);

@@ -42,7 +42,7 @@ final class ClusterCommand {
         void show(PrintWriter out, Made cluster) {
             out.println("cluster " + cluster.uuid() + " made; next: "
                     + (tls
-                            ? "stardust cluster token, and on each other host: stardust cluster join --token TOKEN "
+                            ? "stardust cluster token, and on each other host: stardust cluster join --node ITS-ADDRESS --token TOKEN "
                             : "stardust cluster join --node OTHER ")
                     + cluster.address());
         }

@@ -401,8 +401,10 @@ public final class Member implements AutoCloseable {
             return;
         }
         Op stopped = Kind.STOPPED.put(identity.hostId(), Long.toString(System.currentTimeMillis()));
-        try {
-            lease.release("given back", stopped).toCompletableFuture().get(LEAVE_LIMIT_MS, TimeUnit.MILLISECONDS);
+        // The lease ends before its time, and so before any timer has gone off.
+Op unfenced = Kind.FENCED.put(identity.hostId(), false);
+try {
+            lease.release("given back", stopped, unfenced).toCompletableFuture().get(LEAVE_LIMIT_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
             LOG.info("the cluster was not told that this node stops: {}", Causes.text(e));
         }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.vm.actor.Inventory;
 import com.fasterxml.jackson.core.type.TypeReference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -68,7 +69,16 @@ record Entries(Map<String, String> values, long revision) {
                 cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
-    Picture picture() {
+    /** These, with the copies of volumes that a newer one names: old copies would take the place of what was written since. */
+Entries withCopiesOf(Entries newer) {
+String prefix = Kind.REPLICAS.key("");
+Map<String, String> all = new TreeMap<>(values);
+all.keySet().removeIf(key -> key.startsWith(prefix));
+newer.values.forEach((key, value) -> { if (key.startsWith(prefix)) { all.put(key, value); } });
+return new Entries(all, revision);
+}
+
+Picture picture() {
         RegistryState state = RegistryState.EMPTY;
         for (List<Op> part : parts(values)) {
             state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part))
@@ -91,13 +101,11 @@ record Entries(Map<String, String> values, long revision) {
                                         Kind.FENCED,
                                         Kind.GUARDS,
                                         Kind.LEFT_BEHIND,
-                                        Kind.BOOTS,
-                                        Kind.REPLICAS,
-                                        Kind.MIGRATIONS)
+                                        Kind.BOOTS, Kind.MIGRATIONS)
                                 .anyMatch(kind -> key.startsWith(kind.key(""))));
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
-                .forEach(host -> next.put(Kind.RECLAIMS.key(host), ""));
+                .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         return parts(next);
     }
 

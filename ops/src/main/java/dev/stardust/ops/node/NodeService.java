@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -179,10 +180,12 @@ final class NodeService implements AutoCloseable {
             synchronized (this) {
                 requireStandby();
                 starting = true;
-                try {
-                    return new Made(work.run(), settings.bind() + ":" + settings.portBase());
-                } finally {
-                    starting = false;
+String token = keys.token();
+Credentials credentials = keys.credentials();
+try { return new Made(work.run(), settings.bind() + ":" + settings.portBase()); } catch (IOException | RuntimeException e) {
+if (seat.identity().cluster().isEmpty()) { keys.revert(token, credentials); }
+throw e;
+} finally { starting = false;
                 }
             }
         });

@@ -1,5 +1,8 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.cli.CliException;
+import java.util.Comparator;
+import java.util.Optional;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
@@ -33,6 +36,7 @@ final class Recoveries implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Recoveries.class);
     private static final long LOOK_MS = 2_000;
     private static final long JOINED_WITHIN_NS = TimeUnit.MINUTES.toNanos(2);
+private static final Comparator<Clusters.Standing> NEWEST = Comparator.comparingLong(Clusters.Standing::generation).thenComparingLong(Clusters.Standing::revision);
 
     private final Settings settings;
     private final Seat seat;
@@ -165,26 +169,24 @@ final class Recoveries implements AutoCloseable {
         Map<String, String> others = peers.others(Picture.of(seat.state()));
         others.putAll(peers.others(Entries.of(source).picture()));
         List<Peers.Peer> living = peers.answering(others);
-        String from = request.backup() == null ? settings.name() : "the backup of " + source.made();
+        requireNoOlder(others, living, Entries.of(source).picture());
         if (request.backup() == null) {
             requireNoMajority(living);
-            for (Peers.Peer peer : living) {
-                if (peer.standing().generation() == self.generation()
-                        && peer.standing().revision() > source.revision()) {
-                    source = keys.client(peer.address()).ask(Clusters.BACKUP, null);
-                    from = Entries.of(source).picture().hostName(peer.host());
-                }
-            }
         }
+        Optional<Peers.Peer> ahead = living.stream()
+                .filter(peer -> NEWEST.compare(peer.standing(), standing("")) > 0)
+                .max(Comparator.comparing(Peers.Peer::standing, NEWEST));
+        Entries newest = ahead.map(peer -> Entries.of(keys.client(peer.address()).ask(Clusters.BACKUP, null))).orElseGet(() -> Entries.of(seat.state()));
+        String from = request.backup() != null ? "the backup of " + source.made() : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
-        Entries entries = Entries.of(source);
+        Entries entries = request.backup() == null ? newest : Entries.of(source).withCopiesOf(newest);
         if (request.confirmed()) {
-            long newest = living.stream()
+            long generation = living.stream()
                     .mapToLong(peer -> peer.standing().generation())
                     .reduce(self.generation(), Math::max);
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
-            refound(self.inGeneration(Math.max(newest + 1, Instant.now().getEpochSecond())), parts, living);
+            refound(self.inGeneration(Math.max(generation + 1, Instant.now().getEpochSecond())), parts, living);
             if (waits) {
                 awaitAll(hosts);
             }
@@ -192,7 +194,20 @@ final class Recoveries implements AutoCloseable {
         return entries.outcome(from, hosts);
     }
 
-    private void requireNoMajority(List<Peers.Peer> living) {
+    /** Such a node would go on with the old registry. */
+private void requireNoOlder(Map<String, String> hosts, List<Peers.Peer> living, Picture picture) {
+hosts.forEach((id, address) -> {
+if (!picture.isUpgraded(id) && living.stream().noneMatch(peer -> peer.host().equals(id)) && answers(id, address)) {
+throw new ClusterException(ErrorCode.REFUSED, "the node at " + address + " runs an older Stardust, which joins no new registry: upgrade or stop it");
+}
+});
+}
+
+private boolean answers(String id, String address) {
+try { return keys.client(address).ask(Nodes.SELF, null).id().equals(id); } catch (CliException e) { return false; }
+}
+
+private void requireNoMajority(List<Peers.Peer> living) {
         if (standing("").member()
                 || living.stream().anyMatch(peer -> peer.standing().member())) {
             throw new ClusterException(

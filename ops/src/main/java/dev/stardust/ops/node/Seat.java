@@ -1,5 +1,8 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -111,9 +114,8 @@ final class Seat implements AutoCloseable {
     /** Takes its place if it waits for a majority, and there is one by now. */
     synchronized void retry() throws IOException, InterruptedException {
         if (waits && registry != null && registry.leader().isPresent()) {
-            vacate();
-            resume();
-        }
+try { renew(); } catch (IOException | RuntimeException e) { left.completeExceptionally(e); throw e; }
+}
     }
 
     /** Starts its parts anew, once something that they are made with has changed. */
@@ -139,6 +141,11 @@ final class Seat implements AutoCloseable {
             sponsor.admit(
                     new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
+if (!identity.cluster().isEmpty()) {
+// That registry may never have heard of this host, nor of its VMs.
+Compare unknown = new Compare.Absent(Kind.RECLAIMS.key(next.hostId()));
+fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(unknown), List.of(Kind.RECLAIMS.put(next.hostId(), Inventory.LATE)))).toCompletableFuture().join();
+}
         });
     }
 
@@ -171,7 +178,7 @@ final class Seat implements AutoCloseable {
             throw e;
         }
         identity = next;
-        become(registry);
+try { become(registry); } catch (IOException | RuntimeException e) { waitForMajority(); throw e; }
     }
 
     private RaftRegistry open(Identity as, Beginning how, boolean existing) throws IOException {

@@ -61,7 +61,7 @@ final class DeploymentRoutes {
                 .on(Deployments.PLAN, call -> plan(call, false))
                 .on(Deployments.KEEP_PLAN, call -> plan(call, true))
                 .on(Deployments.APPLY, call -> apply(call.word("plan"), call.job()))
-                .on(Deployments.DEPLOY, call -> deploy(call.body(), revision(call), null, call.job()))
+                .on(Deployments.DEPLOY, call -> deploy(call.body(), revision(call), null, Set.of(), call.job()))
                 .on(Vms.RUN, call -> run(call.body(), null, call.job()));
     }
 
@@ -76,7 +76,7 @@ final class DeploymentRoutes {
         Revision revision = revision(file);
         return resolved(spec, spec.name(), "", null).thenCompose(wanted -> {
             DeploymentPlan plan =
-                    DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null));
+                    DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null, Set.of()));
             Plan told = describe(wanted.picture(), spec.name(), plan.changes());
             if (!keeps) {
                 return CompletableFuture.completedStage(told);
@@ -103,15 +103,15 @@ final class DeploymentRoutes {
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
                             "there is no plan " + id + ", or its hour is over: make one by 'stardust plan FILE'"));
-            return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, job);
+            return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, Set.of(), job);
         });
     }
 
-    /** @param plan id of what alone may be done, or null */
-    CompletionStage<Plan> deploy(String text, Revision revision, String plan, Job job) {
+    /** Plan and scaled entries are as {@link DeployOptions} has them. */
+CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, Job job) {
         DeploymentSpec spec = parse(revision.file(), text, revision.counts());
         return resolved(spec, spec.name(), "", null)
-                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan), job));
+                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan, scaled), job));
     }
 
     private static Revision revision(Call<String> file) {
@@ -126,8 +126,7 @@ final class DeploymentRoutes {
                 new HashSet<>(file.all("fresh-disk")));
     }
 
-    private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan) {
-        return new DeployOptions(revision.prune(), revision.freshDisks(), false, spec.update(), revision, plan);
+    private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan, Set<String> scaled) { return new DeployOptions(revision.prune(), revision.freshDisks(), false, spec.update(), revision, plan, scaled);
     }
 
     private static Plan describe(Picture picture, String deployment, List<VmChange> changes) {

@@ -124,7 +124,7 @@ final class HistoryRoutes {
             Map<String, Integer> both = new TreeMap<>(last.counts());
             both.putAll(counts);
             return again(
-                    last, both, "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""), job);
+                    last, both, counts.keySet(), "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""), job);
         });
     }
 
@@ -137,13 +137,13 @@ final class HistoryRoutes {
                         name + " has no " + (number == null ? "earlier revision" : "revision " + number)
                                 + ": see 'stardust deployment history " + name + "'");
             }
-            return again(all.get(wanted), all.get(wanted).counts(), "rollback to " + wanted, job);
+            return again(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
     }
 
-    private CompletionStage<Plan> again(Revision file, Map<String, Integer> counts, String note, Job job) {
+    private CompletionStage<Plan> again(Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
         return deployments.deploy(
-                file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, job);
+                file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, scaled, job);
     }
 
     private CompletionStage<Limits> limit(String name, Limits wanted) {

@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
 final class Witness implements Routes.Around {
     /** Parts of something that was noted when it began, and what changes nothing. */
     private static final Pattern UNNOTED = Pattern.compile(
-            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/authority");
+            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/(authority|enrol)");
 
     /** What names no chunk, and may go on for long. */
     private static final Pattern UNHELD =
@@ -40,6 +40,8 @@ final class Witness implements Routes.Around {
     private static final Pattern BRACES = Pattern.compile("\\{(\\w+)}");
 
     private final Supplier<Optional<Member>> node;
+private int fetches;
+private CompletableFuture<Void> downloads;
 
     Witness(Supplier<Optional<Member>> node) {
         this.node = node;
@@ -69,7 +71,7 @@ final class Witness implements Routes.Around {
                 .thenComposeAsync(there -> witnessed(member, operation, call, work), member.blocking());
     }
 
-    private static <Q, A> CompletionStage<A> witnessed(
+    private <Q, A> CompletionStage<A> witnessed(
             Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches()
                 ? work
@@ -77,10 +79,34 @@ final class Witness implements Routes.Around {
         if (UNHELD.matcher(operation.path()).matches()) {
             return noted.get();
         }
+        if (FETCHED.matcher(operation.path()).matches()) {
+            fetching(member);
+            return begun(noted)
+                    .whenComplete((done, failure) -> CompletableFuture.delayedExecutor(NEXT_REQUEST_S, TimeUnit.SECONDS).execute(this::fetched));
+        }
         CompletableFuture<Void> held = new CompletableFuture<>();
         var unused = member.catalog().holding(() -> held);
-        long lingerS = FETCHED.matcher(operation.path()).matches() ? NEXT_REQUEST_S : 0;
-        return noted.get().whenComplete((done, failure) -> held.completeOnTimeout(null, lingerS, TimeUnit.SECONDS));
+        return begun(noted).whenComplete((done, failure) -> held.complete(null));
+    }
+
+    /** What throws at once ends a hold too. */
+private static <A> CompletionStage<A> begun(Supplier<CompletionStage<A>> work) {
+try { return work.get(); } catch (RuntimeException e) { return CompletableFuture.failedFuture(e); }
+}
+
+/** One hold for all requests of a download: a collection waits only for those that began before it. */
+    private synchronized void fetching(Member member) {
+        if (fetches++ == 0) {
+            CompletableFuture<Void> held = new CompletableFuture<>();
+            downloads = held;
+            var unused = member.catalog().holding(() -> held);
+        }
+    }
+
+    private synchronized void fetched() {
+        if (--fetches == 0) {
+            downloads.complete(null);
+        }
     }
 
     /** Neither bodies nor queries: they may hold secrets. */

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.stream.Stream;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -85,7 +86,9 @@ if (!vm.spec().extras().volumes().isEmpty()) { return Optional.of("it has volume
                                 (long) vm.spec().memoryMib() << 20));
             }
         });
-        Set<String> sources = RebalancePlan.of(all, List.copyOf(guessed.values()), Math.max(most, all.size())).stream()
+        List<Candidate> free = guessed.values().stream().filter(guess -> fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty()).toList();
+// By all, to tell why some stay; by those that may move, so that the others do not take all turns.
+Set<String> sources = Stream.of(List.copyOf(guessed.values()), free).flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size())).stream())
                 .map(RebalancePlan.Step::from)
                 .collect(Collectors.toSet());
         Map<String, String> staying = new ConcurrentSkipListMap<>();

@@ -14,15 +14,16 @@ import java.util.TreeSet;
  * @param update how VMs are changed; null for all at once
  * @param revision the file, for the deployment's history; or null
  * @param plan the {@link DeploymentPlan#id} of what alone may be done, or null
+ * @param scaled entries of the file whose VMs alone are started or stopped, while none is changed; empty for a whole deployment
  */
 public record DeployOptions(
-        boolean prune, Set<String> freshDisks, boolean back, Update update, Revision revision, String plan) {
+        boolean prune, Set<String> freshDisks, boolean back, Update update, Revision revision, String plan, Set<String> scaled) {
     /** Nothing is stopped and nothing is lost. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
     /** Of no file in particular. */
     public DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {
-        this(prune, freshDisks, back, null, null, null);
+        this(prune, freshDisks, back, null, null, null, Set.of());
     }
 
     /** Those of a file. */
@@ -37,5 +38,10 @@ public record DeployOptions(
 
     public DeployOptions {
         freshDisks = new TreeSet<>(freshDisks);
-    }
+scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // What an older version tells.
+}
+
+boolean reaches(String vm) {
+return scaled.isEmpty() || scaled.contains(vm.replaceFirst("-[0-9]+$", ""));
+}
 }

@@ -72,7 +72,13 @@ public final class DeploymentPlan {
                     List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(before) : List.of(), there);
         }
 
-        /** A guard holds only for the worker that it was written for. */
+        /** Writes down what it is to be, if it is still there. */
+Change<Boolean> putForward(Picture now) {
+boolean there = now.placements().containsKey(vm());
+return new Change<>(List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(entry) : List.of(), there);
+}
+
+/** A guard holds only for the worker that it was written for. */
         private List<Op> writing(VmEntry next) {
             return before != null && before.failsOver() != entry.failsOver()
                     ? List.of(Kind.VMS.put(vm(), next), Kind.GUARDS.delete(vm()))
@@ -144,13 +150,15 @@ public final class DeploymentPlan {
         return vms.stream().mapToLong(vm -> vm.spec().memoryMib()).sum();
     }
 
-    /** Names what is done: the same for plans that do the same to the same VMs. */
+    /** Names what is done: the same for plans of one file that do the same to the same VMs. */
     public String id() {
         String told = steps.stream()
                 .map(step -> Json.write(
                         List.of(step.change(), step.entry().spec(), step.entry().ruled())))
                 .collect(Collectors.joining());
-        return Sha256.of(deployment + told).substring(0, ID_DIGITS);
+        Revision file = options.revision();
+String asked = file == null ? "" : Json.write(Arrays.asList(file.packed(), file.prune(), file.freshDisks()));
+return Sha256.of(deployment + told + asked).substring(0, ID_DIGITS);
     }
 
     /** How its VMs are changed; null for all at once. */
@@ -186,7 +194,10 @@ public final class DeploymentPlan {
                             + (before.deployment().isEmpty() ? "" : ", of the deployment " + before.deployment())
                             + ": remove it by 'stardust rm " + name + "' or choose another name");
         }
-        requireItsFolders(wanted, before, place);
+        if (!options.scaled().isEmpty()) {
+return new Step(VmChange.of(name, place.host(), options.reaches(name) ? VmChange.Kind.SAME : VmChange.Kind.GONE), before, before, place);
+}
+requireItsFolders(wanted, before, place);
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         // What went back to a snapshot has other disks than its image's, and keeps them.
         boolean renewed = options.update() != null
@@ -216,7 +227,7 @@ public final class DeploymentPlan {
         VmEntry kept = wanted.with(SpecChange.keepingDisks(before.spec(), wanted.spec(), sameCommand));
         List<String> differences = SpecChange.differences(before.spec(), kept.spec());
         return differences.isEmpty()
-                ? same(before, kept, place, older)
+                ? same(before, kept.at(before.at()), place, older)
                 : changed(before, kept, place, differences, false, older);
     }
 
@@ -372,8 +383,8 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
-        VmChange.Kind kind = options.prune() ? VmChange.Kind.STOP : VmChange.Kind.GONE;
         picture.vms().forEach((name, entry) -> {
+VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.STOP : VmChange.Kind.GONE;
             Placement place = picture.placements().get(name);
             boolean ours = !deployment.isEmpty() && entry.deployment().equals(deployment);
             if (ours && place != null && !there.contains(name)) {
@@ -399,7 +410,7 @@ public final class DeploymentPlan {
             if (step.before() == null) {
                 when.add(new Compare.Absent(Kind.VMS.key(step.vm())));
                 then.add(Kind.PLACEMENTS.put(step.vm(), step.place()));
-            } else if (step.rewrites()) {
+            } else if (step.rewrites() && !waitsItsTurn(step)) {
                 when.add(picture.unchanged(Kind.PLACEMENTS, step.vm()));
             } else {
                 continue;
@@ -425,7 +436,10 @@ public final class DeploymentPlan {
         return new Change<>(when, then, this);
     }
 
-    /** The number that its file gets; none if that is the last one again. */
+    /** An update may halt, or end with its leader: what it has not reached is written down as it is. */
+boolean waitsItsTurn(Step step) { return options.update() != null && step.change().kind() == VmChange.Kind.RESTART; }
+
+/** The number that its file gets; none if that is the last one again. */
     private Optional<Integer> revision() {
         Revision file = options.revision();
         if (file == null) {

@@ -67,7 +67,8 @@ public record Reasons(Picture picture, String name) {
         return waits.or(() -> vm().boundBy())
                 .or(() -> Optional.of("it is not to run, or has only just started")
                         .filter(why -> !guarded))
-                .or(() -> Optional.of(
+                .or(() -> FailoverPlan.obstacle(picture, name, now))
+.or(() -> Optional.of(
                                 voters < Fence.LEAST_VOTERS
                                         ? "that takes " + Fence.LEAST_VOTERS + " hosts"
                                         : "its node was stopped, or has only just started")

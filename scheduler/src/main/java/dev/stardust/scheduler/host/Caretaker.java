@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.host;
 
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
@@ -34,6 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class Caretaker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Caretaker.class);
     private static final long LOOK_MS = 300;
+private static final int TRIES = 10;
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration AGAIN = Duration.ofSeconds(5);
 
@@ -83,17 +86,28 @@ public final class Caretaker implements AutoCloseable {
         settled = any || !suspects.isEmpty() || !leftBehind(picture).isEmpty() ? null : picture;
     }
 
+    /** A volume that is here from an earlier time is not what the VM's snapshot has. */
     private CompletionStage<?> start(Picture picture, String vm) {
-        return hosts.tell(
-                        host,
-                        vm,
-                        ACT_TIMEOUT,
-                        told -> new HostActor.StartVm(
-                                vm,
-                                picture.vms().get(vm).spec(),
-                                picture.placed(vm).epoch(),
-                                told))
+        ResolvedSpec spec = picture.vms().get(vm).spec();
+        CompletionStage<?> clear = CompletableFuture.completedStage(null);
+        for (VolumeMount volume : spec.extras().volumes()) {
+            if (volume.content() != null && volume.replicated() == null && !volume.readOnly()) {
+                clear = clear.thenCompose(done -> delete(vm, volume, TRIES));
+            }
+        }
+        return clear.thenCompose(done -> hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.StartVm(vm, spec, picture.placed(vm).epoch(), told)))
                 .thenAccept(VmReply::orThrow);
+    }
+
+    /** A VM that is removed has its volumes a moment longer. */
+    private CompletionStage<?> delete(String vm, VolumeMount volume, int tries) {
+        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told)).thenCompose(reply -> {
+            if (!reply.ok() && tries > 1) {
+                return Hosts.later(Duration.ofMillis(LOOK_MS), () -> delete(vm, volume, tries - 1).thenApply(done -> reply));
+            }
+            reply.orThrow();
+            return CompletableFuture.completedStage(reply);
+        });
     }
 
     /** Nothing is ended on old news, nor at first sight: its name may be about to be another's. */
@@ -140,8 +154,7 @@ public final class Caretaker implements AutoCloseable {
                 if (picture.find(Kind.VOLUMES, volume.name())
                         .filter(entry -> entry.host().equals(host))
                         .isEmpty()) {
-                    gone = gone.thenCompose(done ->
-                            hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told)));
+                    gone = gone.thenCompose(done -> delete(vm, volume, TRIES));
                 }
             }
             return gone.thenRun(() -> events.add("vm", vm, "removed from this host, whose it is no more"));

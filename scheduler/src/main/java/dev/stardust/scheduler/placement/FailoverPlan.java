@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.placement;
 
+import java.util.Optional;
+import dev.stardust.vm.network.PortForward;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -51,7 +53,7 @@ public final class FailoverPlan {
                 } else {
                     looking.put(vm, step);
                     demands.add(
-                            Demand.of(picture, step.entry(), step.entry().spec().needs()));
+                            Demand.of(picture, step.entry(), step.entry().spec().needs()).liking(portsTaken(picture, step.entry().spec())));
                 }
             }
         });
@@ -80,7 +82,26 @@ public final class FailoverPlan {
                 && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
     }
 
-    private static Step waits(String vm, Placement from, String why) {
+    /** Hosts on which another VM has one of its ports are the last that it goes to. */
+private static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
+List<PortForward> ports = portsOf(vm).toList();
+Map<String, Double> taken = new HashMap<>();
+if (!ports.isEmpty()) {
+picture.placements().forEach((name, place) -> picture.find(Kind.VMS, name)
+.filter(other -> portsOf(other.spec()).anyMatch(port -> ports.stream().anyMatch(port::collides)))
+.ifPresent(other -> taken.put(place.host(), -Demand.BESIDE)));
+}
+return taken;
+}
+
+private static Stream<PortForward> portsOf(ResolvedSpec vm) { return vm.networks().stream().flatMap(nic -> nic.ports().stream()); }
+
+/** Why a VM would wait if its host died now. */
+public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
+return Optional.of(begun(picture, vm, picture.placed(vm), now)).filter(step -> step.entry() == null).map(Step::words);
+}
+
+private static Step waits(String vm, Placement from, String why) {
         return new Step(vm, from, "", null, why);
     }
 

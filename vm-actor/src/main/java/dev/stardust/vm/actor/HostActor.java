@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import java.util.Objects;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
@@ -309,7 +310,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> onAct(Act m) {
         if ((m.verb() == Verb.POWER_BUTTON || m.verb() == Verb.SHUT_DOWN)
                 && running(m.vm()).isPresent()) {
-            forward(m.vm(), new VmActor.StayDown(), reply -> {});
+            forward(m.vm(), new VmActor.StayDown(Objects.requireNonNullElse(m.patienceS(), 0)), reply -> {});
         }
         return switch (m.verb()) {
             case STOP -> apply(m, new VmEvent.StopRequested());

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import java.util.Optional;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -22,6 +23,10 @@ import java.util.function.Predicate;
  */
 public final class Inventory {
     static final String DIED = "its worker process died while the node was down";
+
+/** The reclaim of a host that was away when the registry was made: the others have gone on without it. */
+public static final String LATE = "late";
+
 
     private Inventory() {}
 
@@ -101,9 +106,12 @@ public final class Inventory {
         records.forEach((vm, record) -> {
             Placement known = picture.placements().get(vm);
             when.add(picture.unchanged(Kind.PLACEMENTS, vm));
-            if (record.state() != VmState.INCOMING && (known == null || known.epoch() < record.epoch())) {
+            if (record.state() == VmState.INCOMING || new Placement(self, record.epoch()).equals(known)) {
+                return;
+            }
+            if (isOwn(self, record, picture)) {
                 then.add(Kind.PLACEMENTS.put(vm, new Placement(self, record.epoch())));
-                if (known == null) {
+                if (known == null || known.epoch() > record.epoch()) {
                     then.add(Kind.VMS.put(vm, new VmEntry(record.spec(), "", "", null, null)));
                 }
                 record.spec()
@@ -111,14 +119,21 @@ public final class Inventory {
                         .volumes()
                         .forEach(volume -> then.add(Kind.VOLUMES.put(
                                 volume.name(), new VolumeEntry(self, volume.sizeMib(), volume.content()))));
-            } else if (record.state() != VmState.INCOMING && !known.host().equals(self)) {
+            } else {
                 then.add(Kind.LEFT_BEHIND.put(self + "/" + vm, Long.toString(record.epoch())));
             }
         });
         return new Change<>(when, then, null);
     }
 
-    private static Step withMachine(String vm, VmRecord record, MachineInfo machine, Placement here) {
+    private static boolean isOwn(String self, VmRecord record, Picture picture) {
+Placement known = picture.placements().get(record.name());
+if (known != null && known.host().equals(self)) { return true; }
+if (!picture.find(Kind.RECLAIMS, self).equals(Optional.of(LATE))) { return known == null || known.epoch() < record.epoch(); }
+return known == null && record.spec().extras().volumes().stream().flatMap(volume -> picture.find(Kind.VOLUMES, volume.name()).stream()).allMatch(entry -> entry.host().equals(self));
+}
+
+private static Step withMachine(String vm, VmRecord record, MachineInfo machine, Placement here) {
         if (record == null) {
             return new Step.Discard(vm);
         }

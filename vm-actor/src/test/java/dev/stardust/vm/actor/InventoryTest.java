@@ -1,5 +1,12 @@
 package dev.stardust.vm.actor;
 
+import java.util.ArrayList;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -112,5 +119,28 @@ final class InventoryTest {
     @Test
     void aMachineNobodyHasARecordOfIsDiscarded() {
         assertEquals(new Step.Discard("vm"), plan(null, machine(Phase.RUNNING, 1, ""), new Placement("me", 1)));
+    }
+
+    /** Where a VM is once this host, which has it at epoch 2, has told a recovered registry that knew it there, or not at all. */
+    private static String reclaimed(String reclaim, Placement known) {
+        List<Op> before = new ArrayList<>(List.of(Kind.RECLAIMS.put("me", reclaim)));
+        if (known != null) {
+            before.add(Kind.PLACEMENTS.put("vm", known));
+        }
+        RegistryState state = RegistryState.EMPTY.apply(1, 1, new Txn("before", List.of(), before)).state();
+        Change<Void> change = Inventory.reclaim("me", Map.of("vm", record(VmState.RUNNING, 2)), Picture.of(state));
+        Picture after = Picture.of(state.apply(1, 2, new Txn("reclaim", change.when(), change.then())).state());
+        return after.placed("vm").host() + " " + after.placed("vm").epoch() + (after.all(Kind.LEFT_BEHIND).isEmpty() ? "" : ", kept");
+    }
+
+    @Test
+    void aRecoveredRegistryLosesNoVmOfAHostAndALateHostTakesNoneFromOthers() {
+        for (String reclaim : List.of("", Inventory.LATE)) {
+            assertEquals("me 2", reclaimed(reclaim, null));
+            assertEquals("me 2", reclaimed(reclaim, new Placement("me", 5)));
+            assertEquals("other 3, kept", reclaimed(reclaim, new Placement("other", 3)));
+        }
+        assertEquals("me 2", reclaimed("", new Placement("other", 1)));
+        assertEquals("other 1, kept", reclaimed(Inventory.LATE, new Placement("other", 1)));
     }
 }
