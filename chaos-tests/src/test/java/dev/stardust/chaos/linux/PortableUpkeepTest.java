@@ -1,6 +1,5 @@
 package dev.stardust.chaos.linux;
 
-import java.util.concurrent.FutureTask;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -130,42 +130,53 @@ class PortableUpkeepTest {
     }
 
     @Test
-void volumesMoveAlongAndStayWhenThatIsCalledOff() throws Exception {
-operator.with("deploy", "name: moving\nvms:\n- {" + VM.replace("prefer: {doomed: 'yes'}", "") + "name: cargo, command: [sh, -c, '" + COUNTS + "'],"
-  + " volumes: [{name: log, path: /data, size: 64MiB, durability: replicated}, {name: bulk, path: /bulk, size: 64MiB}]}").ok();
-operator.await("/vms/cargo", "ready", "true");
-operator.shell("cargo", "head -c 4000000 /dev/urandom >/bulk/a; sync");
-operator.out("snapshot create cargo");
-String sums = operator.shell("cargo", "head -c 2000000 /dev/urandom >/bulk/b; sync; md5sum /bulk/*");
-Member from = nodes.member(operator.of("cargo", "host"));
-Member to = nodes.member(from.name().equals("node-1") ? "node-2" : "node-1");
+    void volumesMoveAlongAndStayWhenThatIsCalledOff() throws Exception {
+        operator.with(
+                        "deploy",
+                        "name: moving\nvms:\n- {" + VM.replace("prefer: {doomed: 'yes'}", "")
+                                + "name: cargo, command: [sh, -c, '" + COUNTS + "'],"
+                                + " volumes: [{name: log, path: /data, size: 64MiB, durability: replicated}, {name: bulk, path: /bulk, size: 64MiB}]}")
+                .ok();
+        operator.await("/vms/cargo", "ready", "true");
+        operator.shell("cargo", "head -c 4000000 /dev/urandom >/bulk/a; sync");
+        operator.out("snapshot create cargo");
+        String sums = operator.shell("cargo", "head -c 2000000 /dev/urandom >/bulk/b; sync; md5sum /bulk/*");
+        Member from = nodes.member(operator.of("cargo", "host"));
+        Member to = nodes.member(from.name().equals("node-1") ? "node-2" : "node-1");
 
-String slowly = "migrate cargo --bandwidth 1MiB/s --to " + to.name();
-assertTrue(operator.type(slowly + " --timeout 2s").err().contains("not done within 2000 ms"));
-awaitGone(to);
-FutureTask<Cli.Answer> moving = new FutureTask<>(() -> operator.type(slowly));
-new Thread(moving).start();
-operator.await("/vms/cargo", "state", "outgoing");
-operator.out("migrate cargo --cancel");
-assertTrue(moving.get().err().contains("cancelled"));
-awaitGone(to);
+        String slowly = "migrate cargo --bandwidth 1MiB/s --to " + to.name();
+        assertTrue(operator.type(slowly + " --timeout 2s").err().contains("not done within 2000 ms"));
+        awaitGone(to);
+        FutureTask<Cli.Answer> moving = new FutureTask<>(() -> operator.type(slowly));
+        new Thread(moving).start();
+        operator.await("/vms/cargo", "state", "outgoing");
+        operator.out("migrate cargo --cancel");
+        assertTrue(moving.get().err().contains("cancelled"));
+        awaitGone(to);
 
-operator.out("migrate cargo --max-downtime 10000ms --to " + to.name());
-awaitGone(from);
-assertEquals(2, operator.out("volume ls").lines().filter(line -> line.matches("(log|bulk) .*" + to.name() + ".*")).count());
-operator.shell("cargo", "sync");
-operator.out("restart cargo");
-operator.await("/vms/cargo", "ready", "true");
-assertEquals(sums, operator.shell("cargo", "md5sum /bulk/*"));
-assertEquals("0\n", operator.shell("cargo", "awk '$1 != NR {wrong++} END {print wrong + 0}' /data/n"));
-operator.out("deployment rm --force moving");
-}
+        operator.out("migrate cargo --max-downtime 10000ms --to " + to.name());
+        awaitGone(from);
+        assertEquals(
+                2,
+                operator.out("volume ls")
+                        .lines()
+                        .filter(line -> line.matches("(log|bulk) .*" + to.name() + ".*"))
+                        .count());
+        operator.shell("cargo", "sync");
+        operator.out("restart cargo");
+        operator.await("/vms/cargo", "ready", "true");
+        assertEquals(sums, operator.shell("cargo", "md5sum /bulk/*"));
+        assertEquals("0\n", operator.shell("cargo", "awk '$1 != NR {wrong++} END {print wrong + 0}' /data/n"));
+        operator.out("deployment rm --force moving");
+    }
 
-private static void awaitGone(Member host) {
-LocalCluster.await(host.name() + " has nothing of it", Operator.LIMIT_MS, () -> Stream.of("volumes/log", "volumes/bulk", "vms/cargo").noneMatch(path -> Files.exists(host.data().resolve(path))));
-}
+    private static void awaitGone(Member host) {
+        LocalCluster.await(host.name() + " has nothing of it", Operator.LIMIT_MS, () -> Stream.of(
+                        "volumes/log", "volumes/bulk", "vms/cargo")
+                .noneMatch(path -> Files.exists(host.data().resolve(path))));
+    }
 
-private static List<String> numbers(Member host) {
+    private static List<String> numbers(Member host) {
         String log = FileWork.done(() -> Files.exists(host.serialLog("db"))
                 ? Files.readString(host.serialLog("db"), StandardCharsets.ISO_8859_1)
                 : "");

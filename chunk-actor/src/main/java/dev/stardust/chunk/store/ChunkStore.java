@@ -163,12 +163,20 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /** Where the chunk lies now. */
-public Optional<ChunkLocation> locate(ChunkId id) throws IOException { return locate(id, false); }
+    public Optional<ChunkLocation> locate(ChunkId id) throws IOException {
+        return locate(id, false);
+    }
 
-/** Where it lies, for an {@code ExtentMap}: a collection that is under way leaves it there. */
-public Optional<ChunkLocation> locateToKeep(ChunkId id) throws IOException { return locate(id, true); }
+    /** Where it lies, for an {@code ExtentMap}: a collection that is under way leaves it there. */
+    public Optional<ChunkLocation> locateToKeep(ChunkId id) throws IOException {
+        return locate(id, true);
+    }
 
-private Optional<ChunkLocation> locate(ChunkId id, boolean keeps) throws IOException { enter(); try { Hit hit = find(id); return hit == null || (keeps && !index.touch(ChunkIndex.fingerprint(id), hit.place))
+    private Optional<ChunkLocation> locate(ChunkId id, boolean keeps) throws IOException {
+        enter();
+        try {
+            Hit hit = find(id);
+            return hit == null || (keeps && !index.touch(ChunkIndex.fingerprint(id), hit.place))
                     ? Optional.empty()
                     : Optional.of(new ChunkLocation(
                             hit.segment.number(),

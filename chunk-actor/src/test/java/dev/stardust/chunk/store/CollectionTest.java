@@ -1,6 +1,5 @@
 package dev.stardust.chunk.store;
 
-import java.util.Optional;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -16,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -275,17 +275,17 @@ class CollectionTest {
     }
 
     @Test
-void aChunkWhosePlaceIsNotedDuringAMarkingStays() throws IOException {
-try (ChunkStore store = open()) {
-List<ChunkId> ids = fill(store, 0, 2);
-Marking marking = store.mark();
-Optional<ChunkLocation> noted = store.locateToKeep(ids.get(0));
-marking.free();
-assertEquals(List.of(noted, Optional.empty()), List.of(store.locate(ids.get(0)), store.locate(ids.get(1))));
-}
-}
+    void aChunkWhosePlaceIsNotedDuringAMarkingStays() throws IOException {
+        try (ChunkStore store = open()) {
+            List<ChunkId> ids = fill(store, 0, 2);
+            Marking marking = store.mark();
+            Optional<ChunkLocation> noted = store.locateToKeep(ids.get(0));
+            marking.free();
+            assertEquals(List.of(noted, Optional.empty()), List.of(store.locate(ids.get(0)), store.locate(ids.get(1))));
+        }
+    }
 
-@Test
+    @Test
     void aMarkingFreesNothingWhileAnEarlierWriterWorksOrAfterALaterOneBegan() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 5);

@@ -57,6 +57,7 @@ final class RaftHost {
     private volatile boolean closed;
     private long restNs = 1_000_000_000L;
     private long restartNotBefore = System.nanoTime();
+    private boolean mute;
 
     RaftHost(RaftSettings settings, LocalView view, Credentials credentials) throws IOException {
         if (credentials != null) {
@@ -149,10 +150,19 @@ final class RaftHost {
         }
     }
 
-    /** A server of Ratis 3.2 that started as a listener gives no vote until it starts again. */
+    /**
+     * A server of Ratis 3.2 that started as a listener gives no vote until it starts again. Nor does one that joined as a listener: it is
+     * STARTING for ever, as one that joins to vote is for a moment.
+     */
     private boolean wasPromoted() {
+        boolean before = mute;
+        mute = isMute();
+        return before && mute;
+    }
+
+    private boolean isMute() {
         return division()
-                .filter(d -> d.getInfo().isListener()
+                .filter(d -> (d.getInfo().isListener() || d.getInfo().getLifeCycleState() == LifeCycle.State.STARTING)
                         && d.getRaftConf().getLogEntryIndex() <= d.getRaftLog().getFlushIndex()
                         && RaftMembers.Membership.of(d.getRaftConf()).votes(settings.peerId()))
                 .isPresent();

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftPeer;
@@ -50,6 +51,21 @@ final class RaftMembers {
                     .findFirst()
                     .map(peer -> without(peer.getId().toString()).with(peer, maxVoters))
                     .orElse(this);
+        }
+
+        /** The same with that voter as a listener, if one of those can vote in its place. */
+        Membership replacing(String peerId, Collection<String> fit) {
+            Membership next = without(peerId).promoting(fit, voters.size());
+            return next.voters.size() < voters.size() || !votes(peerId)
+                    ? this
+                    : new Membership(
+                            next.voters,
+                            Stream.concat(
+                                            next.listeners.stream(),
+                                            voters.stream().filter(peer -> peer.getId()
+                                                    .toString()
+                                                    .equals(peerId)))
+                                    .toList());
         }
 
         boolean votes(String peerId) {

@@ -198,6 +198,12 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 .thenApply(now -> null);
     }
 
+    /** Gives a voter's vote to one of these listeners, and tells whether there was one. It listens when it is back. */
+    public CompletionStage<Boolean> replaceVoter(String peerId, Collection<String> heirs) {
+        return members.change(now -> now.replacing(peerId, heirs), MEMBERS_DEADLINE_MS, "replacing voter " + peerId)
+                .thenApply(now -> !now.votes(peerId));
+    }
+
     /** Ids of the peers that vote, as far as this node knows. */
     public List<String> voters() {
         return host.configuration().map(RaftMembers.Membership::of).stream()

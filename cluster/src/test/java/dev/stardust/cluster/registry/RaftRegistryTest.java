@@ -166,6 +166,32 @@ class RaftRegistryTest {
     }
 
     @Test
+    void aListenerVotesForADeadVoterWhoListensWhenItIsBack() throws Exception {
+        RaftRegistry one = peers.cluster(4).get(0);
+        peers.stop("n3");
+        assertFalse(get(one.replaceVoter("n3", List.of("n2"))));
+        assertTrue(get(one.replaceVoter("n3", List.of("n4"))));
+        assertEquals(List.of("n1", "n2", "n4"), one.voters());
+
+        until("n4 knows that it votes", () -> peers.running.get("n4").voters().contains("n4"));
+        peers.stop("n1");
+        assertTrue(get(peers.running.get(peers.leader()).commit(TestPeers.put("k", "of two")))
+                .applied());
+        peers.start(peers.joining("n1").existing());
+        RaftRegistry back = peers.start(peers.joining("n3").existing());
+        until("n3 knows that it listens", () -> back.voters().equals(List.of("n1", "n2", "n4")));
+        assertTrue(get(back.commit(TestPeers.put("l", "of three"))).applied());
+        assertEquals(List.of("of two", "of three"), values(get(back.current()).under("")));
+
+        peers.stop("n2");
+        assertTrue(get(peers.running.get("n4").replaceVoter("n2", List.of("n3"))));
+        until("n3 knows that it votes", () -> back.voters().contains("n3"));
+        peers.stop("n4");
+        assertTrue(get(peers.running.get(peers.leader()).commit(TestPeers.put("m", "again")))
+                .applied());
+    }
+
+    @Test
     void whatOneNodeCommittedTheOthersRead() throws Exception {
         List<RaftRegistry> all = peers.cluster(3);
         for (int i = 0; i < 30; i++) {

@@ -1,7 +1,5 @@
 package dev.stardust.migration.actor;
 
-import dev.stardust.vm.actor.MovingVolumes;
-import dev.stardust.migration.core.Terms;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -9,12 +7,14 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MachineReport;
 import dev.stardust.migration.core.MachineReport.Kind;
 import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.BootId;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationTag;
+import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.actor.VmRecord;
@@ -40,13 +40,13 @@ import org.apache.pekko.actor.typed.ActorRef;
 public final class HostDriver implements WorkerDriver {
     private static final Duration QUICK = Duration.ofSeconds(15);
     /** The cores give up before. */
-private static final Duration LONG = Duration.ofSeconds(Terms.LONGEST_S);
+    private static final Duration LONG = Duration.ofSeconds(Terms.LONGEST_S);
 
     private final String self;
     private final Path aeronFolder;
     private final String endpoint;
     private boolean seals;
-private Optional<MovingVolumes> volumes = Optional.empty();
+    private Optional<MovingVolumes> volumes = Optional.empty();
     private final VmHost vmHost;
     private final Workers workers;
     private final ActorRef<HostActor.Command> host;
@@ -73,25 +73,30 @@ private Optional<MovingVolumes> volumes = Optional.empty();
         return vmHost.find(vm)
                 .thenApply(record -> record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class)))
                 .thenApply(vmHost::made)
-.thenCompose(is -> volumes.map(moving -> moving.offered(is)).orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
-}
+                .thenCompose(is -> volumes.map(moving -> moving.offered(is))
+                        .orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
+    }
 
-@Override
-public CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
-return machine(attempt).request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), QUICK).exceptionally(failure -> {
-throw new IllegalStateException("its worker limits no bandwidth: if an older Stardust started the VM, restart that once", failure);
-});
-}
+    @Override
+    public CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
+        return machine(attempt)
+                .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), QUICK)
+                .exceptionally(failure -> {
+                    throw new IllegalStateException(
+                            "its worker limits no bandwidth: if an older Stardust started the VM, restart that once",
+                            failure);
+                });
+    }
 
-/** Has volumes move along; said before it is used. */
-public HostDriver taking(MovingVolumes moving) {
-volumes = Optional.of(moving);
-return this;
-}
+    /** Has volumes move along; said before it is used. */
+    public HostDriver taking(MovingVolumes moving) {
+        volumes = Optional.of(moving);
+        return this;
+    }
 
-private CompletionStage<?> withVolumes(Function<MovingVolumes, CompletionStage<?>> work) {
-return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null));
-}
+    private CompletionStage<?> withVolumes(Function<MovingVolumes, CompletionStage<?>> work) {
+        return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null));
+    }
 
     @Override
     public CompletionStage<WorkerResult> run(WorkerCommand command) {
@@ -206,7 +211,7 @@ return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null))
                             .at(command.epoch());
                     return vmHost.save(back.in(VmState.RUNNING, ""))
                             .thenCompose(saved -> withVolumes(moving -> moving.stays(back)))
-.thenCompose(kept -> machine.place(command.epoch(), ""))
+                            .thenCompose(kept -> machine.place(command.epoch(), ""))
                             .thenCompose(placed -> machine.resume())
                             .thenCompose(runs -> stepIfApplies(
                                     attempt.vm(), new VmEvent.OutgoingAborted("the migration did not happen"), back));
@@ -229,7 +234,7 @@ return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null))
                     return vmHost.save(record);
                 })
                 .thenCompose(saved -> withVolumes(moving -> moving.arrives(record, command.spec())))
-.thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
+                .thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
                 .thenCompose(machine -> takeIn(record, machine)
                         .thenCompose(in -> machine.request(
                                 MigrationOps.RECEIVE_START,
@@ -265,7 +270,9 @@ return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null))
             return CompletableFuture.completedFuture(new WorkerResult.Ok());
         }
         return withVolumes(moving -> moving.leaves(attempt.vm()))
-.thenCompose(deleted -> lookup(attempt.vm())) .thenCompose(record -> record.isEmpty() ? leftOver(attempt, event, machine)
+                .thenCompose(deleted -> lookup(attempt.vm()))
+                .thenCompose(record -> record.isEmpty()
+                        ? leftOver(attempt, event, machine)
                         : stepIfApplies(attempt.vm(), event, null).thenApply(stepped -> (Void) null))
                 .thenCompose(stepped ->
                         machine.isPresent() && workers.machine(attempt.vm()).isPresent()

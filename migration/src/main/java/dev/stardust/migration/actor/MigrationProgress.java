@@ -25,7 +25,9 @@ public record MigrationProgress(
         List<RoundStats> rounds,
         boolean last,
         long totalMs,
-        long pausedUs, long estimateMs) implements ClusterMessage {
+        long pausedUs,
+        long estimateMs)
+        implements ClusterMessage {
     static final MigrationProgress UNKNOWN =
             new MigrationProgress(false, "", "this host knows nothing of it", "", List.of(), false, 0, 0);
 
@@ -34,11 +36,19 @@ public record MigrationProgress(
     }
 
     /** One without an estimate. */
-public MigrationProgress(boolean known, String phase, String detail, String outcome, List<RoundStats> rounds, boolean last, long totalMs, long pausedUs) {
-this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
-}
+    public MigrationProgress(
+            boolean known,
+            String phase,
+            String detail,
+            String outcome,
+            List<RoundStats> rounds,
+            boolean last,
+            long totalMs,
+            long pausedUs) {
+        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
+    }
 
-/** Whether nothing more will happen. */
+    /** Whether nothing more will happen. */
     public boolean ended() {
         return !outcome.isEmpty();
     }

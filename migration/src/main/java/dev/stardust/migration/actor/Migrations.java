@@ -1,9 +1,5 @@
 package dev.stardust.migration.actor;
 
-import java.util.concurrent.CompletionStage;
-import java.util.Objects;
-import dev.stardust.migration.core.Terms;
-import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -21,14 +17,18 @@ import dev.stardust.migration.core.MigrationRouting;
 import dev.stardust.migration.core.MigrationSourceCore;
 import dev.stardust.migration.core.MigrationTargetCore;
 import dev.stardust.migration.core.PeerMessage;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.vm.catalog.VolumeEntry;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -57,17 +57,20 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
      *
      * @param spec what the target's host needs to make its machine
      */
-    public record Migrate(Attempt attempt, String spec, Terms terms, ActorRef<Answer> replyTo) implements Command, ClusterMessage {
-public Migrate {
-terms = Objects.requireNonNullElse(terms, Terms.USUAL); // What an older version tells.
-}
+    public record Migrate(Attempt attempt, String spec, Terms terms, ActorRef<Answer> replyTo)
+            implements Command, ClusterMessage {
+        public Migrate {
+            terms = Objects.requireNonNullElse(terms, Terms.USUAL); // What an older version tells.
+        }
 
-/** One on the usual terms. */
-public Migrate(Attempt attempt, String spec, ActorRef<Answer> replyTo) { this(attempt, spec, null, replyTo); }
-}
+        /** One on the usual terms. */
+        public Migrate(Attempt attempt, String spec, ActorRef<Answer> replyTo) {
+            this(attempt, spec, null, replyTo);
+        }
+    }
 
-/** Call off the migration of a VM that is leaving this host, if it is not too late. */
-public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
+    /** Call off the migration of a VM that is leaving this host, if it is not too late. */
+    public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
 
     /** Whether the migration has begun. */
     public record Answer(ErrorCode code, String message) implements ClusterMessage {}
@@ -96,8 +99,7 @@ public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, Cl
         private final String vm;
         private final String attempt;
         private final boolean source;
-private int mibPerSecond;
-
+        private int mibPerSecond;
 
         Run(MigrationCore core, String vm, String attempt, boolean source) {
             this.core = core;
@@ -166,7 +168,7 @@ private int mibPerSecond;
         return newReceiveBuilder()
                 .onMessage(Migrate.class, this::onMigrate)
                 .onMessage(Offered.class, this::onOffered)
-.onMessage(Cancel.class, this::onCancel)
+                .onMessage(Cancel.class, this::onCancel)
                 .onMessage(GetProgress.class, this::onGetProgress)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
@@ -200,20 +202,20 @@ private int mibPerSecond;
         book.open(attempt.id());
         m.order().replyTo().tell(new Answer(null, ""));
         Terms terms = m.order().terms();
-begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
-runs.get(attempt.vm()).mibPerSecond = terms.mibPerSecond();
-return this;
-}
+        begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
+        runs.get(attempt.vm()).mibPerSecond = terms.mibPerSecond();
+        return this;
+    }
 
-private Behavior<Command> onCancel(Cancel m) {
-Run run = runs.get(m.vm());
-if (run == null || !run.source) {
-m.replyTo().tell(new Answer(ErrorCode.CONFLICT, "VM " + m.vm() + " is not being migrated"));
-return this;
-}
-m.replyTo().tell(new Answer(null, ""));
-return feed(run, new Event.Cancel("it was cancelled"));
-}
+    private Behavior<Command> onCancel(Cancel m) {
+        Run run = runs.get(m.vm());
+        if (run == null || !run.source) {
+            m.replyTo().tell(new Answer(ErrorCode.CONFLICT, "VM " + m.vm() + " is not being migrated"));
+            return this;
+        }
+        m.replyTo().tell(new Answer(null, ""));
+        return feed(run, new Event.Cancel("it was cancelled"));
+    }
 
     private static Answer underWay(String vm) {
         return new Answer(ErrorCode.CONFLICT, "VM " + vm + " is being migrated already: wait until that is over");
@@ -365,7 +367,7 @@ return feed(run, new Event.Cancel("it was cancelled"));
             report(run, e);
         } else if (effect instanceof Effect.RoundReport e) {
             book.round(run.attempt, e.stats(), false);
-book.estimated(run.attempt, e.decision().estimateMs());
+            book.estimated(run.attempt, e.decision().estimateMs());
         } else if (effect instanceof Effect.Finished e) {
             finish(run, e);
         }
@@ -373,11 +375,14 @@ book.estimated(run.attempt, e.decision().estimateMs());
 
     private void command(Run run, WorkerCommand command) {
         CompletionStage<WorkerResult> done = worker.run(command);
-if (command instanceof WorkerCommand.StartSend start && run.mibPerSecond > 0) {
-int mibPerSecond = run.mibPerSecond;
-done = done.thenCompose(result -> worker.pace(start.attempt(), mibPerSecond).thenApply(paced -> result));
-}
-done.whenComplete((result, failure) -> { if (failure != null) { later(run, new Event.WorkerFailed(command, Causes.text(failure)));
+        if (command instanceof WorkerCommand.StartSend start && run.mibPerSecond > 0) {
+            int mibPerSecond = run.mibPerSecond;
+            done = done.thenCompose(
+                    result -> worker.pace(start.attempt(), mibPerSecond).thenApply(paced -> result));
+        }
+        done.whenComplete((result, failure) -> {
+            if (failure != null) {
+                later(run, new Event.WorkerFailed(command, Causes.text(failure)));
                 return;
             }
             later(run, new Event.WorkerDone(command, result));

@@ -19,7 +19,7 @@ final class ProgressBook {
         private String outcome = "";
         private final List<RoundStats> rounds = new ArrayList<>();
         private boolean last;
-private long estimateMs;
+        private long estimateMs;
         private long pausedNs;
         private long runsNs;
         private long endedNs;
@@ -53,11 +53,13 @@ private long estimateMs;
     }
 
     void estimated(String attempt, long pauseMs) {
-Page page = pages.get(attempt);
-if (page != null) { page.estimateMs = pauseMs; }
-}
+        Page page = pages.get(attempt);
+        if (page != null) {
+            page.estimateMs = pauseMs;
+        }
+    }
 
-void paused(String attempt) {
+    void paused(String attempt) {
         Page page = pages.get(attempt);
         if (page != null && page.pausedNs == 0) {
             page.pausedNs = System.nanoTime();
@@ -95,6 +97,7 @@ void paused(String attempt) {
                 page.rounds,
                 page.last,
                 (endNs - page.startedNs) / 1_000_000,
-                page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000, page.estimateMs);
+                page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000,
+                page.estimateMs);
     }
 }

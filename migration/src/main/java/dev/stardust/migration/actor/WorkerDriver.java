@@ -20,8 +20,8 @@ public interface WorkerDriver {
         return CompletableFuture.completedFuture(spec);
     }
 
-/** Has the rounds of a migration that is sending go no faster than that. */
-default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
-return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
-}
+    /** Has the rounds of a migration that is sending go no faster than that. */
+    default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
+        return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
+    }
 }

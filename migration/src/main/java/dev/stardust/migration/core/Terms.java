@@ -1,6 +1,7 @@
 package dev.stardust.migration.core;
 
 import java.util.concurrent.TimeUnit;
+
 /**
  * What somebody asks of one migration; 0 leaves it as it usually is.
  *
@@ -18,8 +19,19 @@ public record Terms(int downtimeMs, int timeoutS, int mibPerSecond) {
     /** Those limits with these terms. */
     public MigrationLimits over(MigrationLimits usual) {
         long limitMs = downtimeMs == 0 ? usual.downtimeLimitMs() : downtimeMs;
-        return new MigrationLimits(usual.offerResendMs(), usual.beatMs(), usual.peerSilentMs(), usual.finalTimeoutMs(), usual.commitTimeoutMs(),
-                usual.pollMs(), usual.askMs(), usual.retryMs(), timeoutS == 0 ? usual.totalTimeoutMs() : TimeUnit.SECONDS.toMillis(timeoutS),
-                usual.maxRounds(), usual.stalledRounds(), Math.min(usual.downtimeGoalMs(), limitMs), limitMs);
+        return new MigrationLimits(
+                usual.offerResendMs(),
+                usual.beatMs(),
+                usual.peerSilentMs(),
+                usual.finalTimeoutMs(),
+                usual.commitTimeoutMs(),
+                usual.pollMs(),
+                usual.askMs(),
+                usual.retryMs(),
+                timeoutS == 0 ? usual.totalTimeoutMs() : TimeUnit.SECONDS.toMillis(timeoutS),
+                usual.maxRounds(),
+                usual.stalledRounds(),
+                Math.min(usual.downtimeGoalMs(), limitMs),
+                limitMs);
     }
 }

@@ -42,9 +42,9 @@ public final class MigrationOps {
     public static final String SEND_FINAL = "migration.send.final";
 
     /** Source: takes {@link Pace}, for the rounds that follow while the guest runs. */
-public static final String SEND_PACE = "migration.send.pace";
+    public static final String SEND_PACE = "migration.send.pace";
 
-/** Source: takes nothing; ends the session. Nothing to end is no error. Does not let the guest run. */
+    /** Source: takes nothing; ends the session. Nothing to end is no error. Does not let the guest run. */
     public static final String SEND_STOP = "migration.send.stop";
 
     /**
@@ -99,9 +99,9 @@ public static final String SEND_PACE = "migration.send.pace";
     }
 
     /** What {@link #SEND_PACE} takes. */
-public record Pace(int mibPerSecond) {}
+    public record Pace(int mibPerSecond) {}
 
-/** The body of {@link #PAUSED_EVENT}. */
+    /** The body of {@link #PAUSED_EVENT}. */
     record Paused(String vm) {}
 
     /** The body that answers {@link #RECEIVE_START}. */
@@ -124,8 +124,9 @@ public record Pace(int mibPerSecond) {}
                     return ops.with(vm, m -> m.sender().round(round.round()));
                 },
                 SEND_PACE,
-(args, vm, events) -> ops.with(vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
-SEND_FINAL,
+                (args, vm, events) -> ops.with(
+                        vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
+                SEND_FINAL,
                 (args, vm, events) ->
                         ops.with(vm, m -> m.sender().finish(() -> events.emit(PAUSED_EVENT, new Paused(vm.name())))),
                 SEND_STOP,

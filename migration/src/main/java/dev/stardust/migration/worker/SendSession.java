@@ -1,18 +1,18 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.page.PageCompression;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.page.RoundCounts;
+import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
@@ -102,10 +102,13 @@ final class SendSession {
     }
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {
-return submit("pacing VM " + vm.name(), () -> { out.pace(mibPerSecond); return null; });
-}
+        return submit("pacing VM " + vm.name(), () -> {
+            out.pace(mibPerSecond);
+            return null;
+        });
+    }
 
-/** The last round; {@code paused} is run as soon as the guest is. */
+    /** The last round; {@code paused} is run as soon as the guest is. */
     synchronized CompletableFuture<RoundStats> finish(Runnable paused) {
         if (finalRound == null) {
             int number = ++rounds;
@@ -195,15 +198,18 @@ return submit("pacing VM " + vm.name(), () -> { out.pace(mibPerSecond); return n
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
         out.pace(0);
-machine.pause().toCompletableFuture().join();
+        machine.pause().toCompletableFuture().join();
         paused.run();
         // First, since it ends what the devices and the vCPU have begun, which may write to memory and the log.
         byte[] state = machine.saveState().toCompletableFuture().join().bytes();
         // The target's log of a replicated volume goes on where this one ends.
-for (BlockBackend disk : vm.disks()) {
-if (disk instanceof VolumeBlockBackend volume && volume.isReplicated()) { volume.flush(); }
-}
-sendPending(); encoder.state(state);
+        for (BlockBackend disk : vm.disks()) {
+            if (disk instanceof VolumeBlockBackend volume && volume.isReplicated()) {
+                volume.flush();
+            }
+        }
+        sendPending();
+        encoder.state(state);
         RoundCounts counts = encoder.endRound(number, true);
         out.finish();
         return stats(number, counts, bytesBefore, beganNs, 0);

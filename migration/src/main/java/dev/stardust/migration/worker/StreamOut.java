@@ -1,6 +1,5 @@
 package dev.stardust.migration.worker;
 
-import java.util.concurrent.locks.LockSupport;
 import dev.stardust.cluster.stream.PayloadWriter;
 import dev.stardust.cluster.stream.StreamException;
 import dev.stardust.cluster.stream.StreamException.Reason;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.migration.page.FrameSink;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.IdleStrategy;
@@ -26,8 +26,8 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
 
     private static final long CANCEL_MS = 100;
 
-/** So much of a rest is made up for. */
-private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
+    /** So much of a rest is made up for. */
+    private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private static final DirectBuffer NOTHING = new UnsafeBuffer(new byte[0]);
 
@@ -40,8 +40,8 @@ private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
     private DirectBuffer source;
     private int sourceOffset;
     private int length;
-private long bytesPerSecond;
-private long nextNs;
+    private long bytesPerSecond;
+    private long nextNs;
 
     StreamOut(StreamSender sender) {
         this.sender = sender;
@@ -52,19 +52,19 @@ private long nextNs;
     }
 
     /** No more than that is sent from now on; 0 for any amount. */
-void pace(int mibPerSecond) {
-bytesPerSecond = (long) mibPerSecond << 20;
-nextNs = System.nanoTime();
-}
+    void pace(int mibPerSecond) {
+        bytesPerSecond = (long) mibPerSecond << 20;
+        nextNs = System.nanoTime();
+    }
 
-private void awaitTurn(int bytes) {
-nextNs = Math.max(nextNs, System.nanoTime() - BURST_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
-for (long leftNs = nextNs - System.nanoTime(); leftNs > 0 && !cancelled; leftNs = nextNs - System.nanoTime()) {
-LockSupport.parkNanos(leftNs);
-}
-}
+    private void awaitTurn(int bytes) {
+        nextNs = Math.max(nextNs, System.nanoTime() - BURST_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+        for (long leftNs = nextNs - System.nanoTime(); leftNs > 0 && !cancelled; leftNs = nextNs - System.nanoTime()) {
+            LockSupport.parkNanos(leftNs);
+        }
+    }
 
-/** Waits until the target takes part in the stream. */
+    /** Waits until the target takes part in the stream. */
     void awaitTarget() {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
         idle.reset();
@@ -127,7 +127,9 @@ LockSupport.parkNanos(leftNs);
         source = buffer;
         sourceOffset = offset;
         length = bytes;
-if (bytesPerSecond > 0) { awaitTurn(bytes); }
+        if (bytesPerSecond > 0) {
+            awaitTurn(bytes);
+        }
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
         idle.reset();
         checkCancelled();

@@ -136,8 +136,11 @@ final class LifecycleCommands {
         @Override
         void apply(ApiClient client, String vm) {
             JsonNode there = client.tree(Vms.GET, null, "", vm);
-            boolean revived = signal.matches(AT_ONCE) && there.has("restart") && there.path("reason").asText().contains(" follows after ");
-if (RestStates.has(there.path("state").asText()) && !revived) { throw new CliException(CliException.CONFLICT, "VM " + vm + " does not run");
+            boolean revived = signal.matches(AT_ONCE)
+                    && there.has("restart")
+                    && there.path("reason").asText().contains(" follows after ");
+            if (RestStates.has(there.path("state").asText()) && !revived) {
+                throw new CliException(CliException.CONFLICT, "VM " + vm + " does not run");
             }
             // One whose command was killed would be restarted.
             if (signal.matches(AT_ONCE)

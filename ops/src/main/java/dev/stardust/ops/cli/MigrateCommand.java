@@ -27,19 +27,29 @@ final class MigrateCommand implements Callable<Integer> {
     @Parameters(paramLabel = "VM")
     private String vm;
 
-    @Option(names = "--to", paramLabel = "HOST", description = "the host to move to") private String to;
+    @Option(names = "--to", paramLabel = "HOST", description = "the host to move to")
+    private String to;
 
-@Option(names = "--max-downtime", paramLabel = "MS", description = "how long the guest may stand still, like 50ms (default: as its host allows)")
-private String downtime;
+    @Option(
+            names = "--max-downtime",
+            paramLabel = "MS",
+            description = "how long the guest may stand still, like 50ms (default: as its host allows)")
+    private String downtime;
 
-@Option(names = "--timeout", paramLabel = "TIME", description = "after which it is called off: 90s, 1h (default 10m)")
-private String timeout;
+    @Option(
+            names = "--timeout",
+            paramLabel = "TIME",
+            description = "after which it is called off: 90s, 1h (default 10m)")
+    private String timeout;
 
-@Option(names = "--bandwidth", paramLabel = "RATE", description = "the most that is sent while the guest runs, like 100MiB/s")
-private String bandwidth;
+    @Option(
+            names = "--bandwidth",
+            paramLabel = "RATE",
+            description = "the most that is sent while the guest runs, like 100MiB/s")
+    private String bandwidth;
 
-@Option(names = "--cancel", description = "call off the migration that is under way; the VM runs on where it is")
-private boolean cancel;
+    @Option(names = "--cancel", description = "call off the migration that is under way; the VM runs on where it is")
+    private boolean cancel;
 
     @Spec
     private CommandSpec spec;
@@ -48,26 +58,37 @@ private boolean cancel;
     public Integer call() {
         PrintWriter out = spec.commandLine().getOut();
         if (cancel == (to != null)) {
-throw new CliException(CliException.USAGE, "give either --to HOST or --cancel");
-}
-Vms.Migrate asked = new Vms.Migrate(to, number("--max-downtime", downtime, "ms"), timeout == null ? null : Units.seconds("--timeout", timeout), number("--bandwidth", bandwidth, "MiB/s"));
-ApiClient client = node.client();
-if (cancel) {
-Named stays = client.ask(Vms.CANCEL_MIGRATION, null, vm);
-output.print(out, stays, o -> o.println(stays.name()));
-return 0;
-}
+            throw new CliException(CliException.USAGE, "give either --to HOST or --cancel");
+        }
+        Vms.Migrate asked = new Vms.Migrate(
+                to,
+                number("--max-downtime", downtime, "ms"),
+                timeout == null ? null : Units.seconds("--timeout", timeout),
+                number("--bandwidth", bandwidth, "MiB/s"));
+        ApiClient client = node.client();
+        if (cancel) {
+            Named stays = client.ask(Vms.CANCEL_MIGRATION, null, vm);
+            output.print(out, stays, o -> o.println(stays.name()));
+            return 0;
+        }
         int[] shown = {0};
         Migration result = Jobs.run(
                 client,
                 Vms.MIGRATE,
-                asked, vm,
+                asked,
+                vm,
                 soFar -> {
                     for (; shown[0] < soFar.rounds().size(); shown[0]++) {
                         Round round = soFar.rounds().get(shown[0]);
                         if (!output.quiet()) {
                             boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
-output.print(out, round, o -> round(o, round, latest ? "  the rest takes about " + soFar.estimateMs() + " ms" : ""));
+                            output.print(
+                                    out,
+                                    round,
+                                    o -> round(
+                                            o,
+                                            round,
+                                            latest ? "  the rest takes about " + soFar.estimateMs() + " ms" : ""));
                         }
                     }
                 },
@@ -86,15 +107,16 @@ output.print(out, round, o -> round(o, round, latest ? "  the rest takes about "
     }
 
     private static Integer number(String option, String text, String unit) {
-if (text != null && !text.matches("[0-9]{1,9}(" + unit + ")?")) {
-throw new CliException(CliException.USAGE, option + " is like 100" + unit + ", not '" + text + "'");
-}
-return text == null ? null : Integer.valueOf(text.replace(unit, ""));
-}
+        if (text != null && !text.matches("[0-9]{1,9}(" + unit + ")?")) {
+            throw new CliException(CliException.USAGE, option + " is like 100" + unit + ", not '" + text + "'");
+        }
+        return text == null ? null : Integer.valueOf(text.replace(unit, ""));
+    }
 
-private static void round(PrintWriter out, Round r, String estimate) {
+    private static void round(PrintWriter out, Round r, String estimate) {
         out.printf(
-                "round %-2s %7d pages sent  %10s  saved: zero %d, base %d, same %d, unchanged %d  disk blocks %d  %d ms%s%n", r.isFinal() ? "end" : String.valueOf(r.round()),
+                "round %-2s %7d pages sent  %10s  saved: zero %d, base %d, same %d, unchanged %d  disk blocks %d  %d ms%s%n",
+                r.isFinal() ? "end" : String.valueOf(r.round()),
                 r.sent(),
                 Units.bytes(r.bytes()),
                 r.zero(),
@@ -102,6 +124,7 @@ private static void round(PrintWriter out, Round r, String estimate) {
                 r.same(),
                 r.unchanged(),
                 r.diskBlocks(),
-                r.ms(), estimate);
+                r.ms(),
+                estimate);
     }
 }

@@ -120,7 +120,7 @@ final class UpkeepCommands {
                 index = "0",
                 paramLabel = "NAME",
                 arity = "0..1",
-                description = "rebalance, collect (on or off); rebalance-after, collect-after (seconds)")
+                description = "rebalance, collect (on or off); rebalance-after, collect-after, voter-after (seconds)")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1")

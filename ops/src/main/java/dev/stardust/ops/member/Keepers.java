@@ -55,6 +55,7 @@ public final class Keepers implements AutoCloseable {
         opened.push(new Caretaker(member.identity().hostId(), member.catalog(), member.hostDesk(), events));
         collector = new Collector(member.registry(), member.catalog(), member.hosts(), events);
         opened.push(collector);
+        opened.push(new VoterKeeper(member.registry(), member.catalog(), events));
     }
 
     public EventLog events() {

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -48,6 +47,7 @@ import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
@@ -402,9 +402,11 @@ public final class Member implements AutoCloseable {
         }
         Op stopped = Kind.STOPPED.put(identity.hostId(), Long.toString(System.currentTimeMillis()));
         // The lease ends before its time, and so before any timer has gone off.
-Op unfenced = Kind.FENCED.put(identity.hostId(), false);
-try {
-            lease.release("given back", stopped, unfenced).toCompletableFuture().get(LEAVE_LIMIT_MS, TimeUnit.MILLISECONDS);
+        Op unfenced = Kind.FENCED.put(identity.hostId(), false);
+        try {
+            lease.release("given back", stopped, unfenced)
+                    .toCompletableFuture()
+                    .get(LEAVE_LIMIT_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
             LOG.info("the cluster was not told that this node stops: {}", Causes.text(e));
         }
@@ -532,7 +534,9 @@ try {
                         vmHost,
                         workers,
                         host)
-                .sealing(credentials != null).taking(new MovingVolumes(identity.hostId(), catalog, vmHost)); return Migrations.create(
+                .sealing(credentials != null)
+                .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
+        return Migrations.create(
                 identity.hostId(),
                 registry,
                 driver,

@@ -68,7 +68,7 @@ final class NodeWireTypes {
                 .register("collection.answer", 1, HostCollection.Answer.class)
                 .register("migration.migrate", 1, Migrations.Migrate.class)
                 .register("migration.answer", 1, Migrations.Answer.class)
-.register("migration.cancel", 1, Migrations.Cancel.class)
+                .register("migration.cancel", 1, Migrations.Cancel.class)
                 .register("migration.get-progress", 1, Migrations.GetProgress.class)
                 .register("migration.progress", 1, MigrationProgress.class)
                 .register("migration.peer", 1, PeerWire.class);

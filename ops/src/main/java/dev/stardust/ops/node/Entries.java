@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.vm.actor.Inventory;
 import com.fasterxml.jackson.core.type.TypeReference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.ByteArrayInputStream;
@@ -70,15 +70,19 @@ record Entries(Map<String, String> values, long revision) {
     }
 
     /** These, with the copies of volumes that a newer one names: old copies would take the place of what was written since. */
-Entries withCopiesOf(Entries newer) {
-String prefix = Kind.REPLICAS.key("");
-Map<String, String> all = new TreeMap<>(values);
-all.keySet().removeIf(key -> key.startsWith(prefix));
-newer.values.forEach((key, value) -> { if (key.startsWith(prefix)) { all.put(key, value); } });
-return new Entries(all, revision);
-}
+    Entries withCopiesOf(Entries newer) {
+        String prefix = Kind.REPLICAS.key("");
+        Map<String, String> all = new TreeMap<>(values);
+        all.keySet().removeIf(key -> key.startsWith(prefix));
+        newer.values.forEach((key, value) -> {
+            if (key.startsWith(prefix)) {
+                all.put(key, value);
+            }
+        });
+        return new Entries(all, revision);
+    }
 
-Picture picture() {
+    Picture picture() {
         RegistryState state = RegistryState.EMPTY;
         for (List<Op> part : parts(values)) {
             state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part))
@@ -97,11 +101,7 @@ Picture picture() {
         Map<String, String> next = new TreeMap<>(values);
         next.keySet()
                 .removeIf(key -> old
-                        && Stream.of(
-                                        Kind.FENCED,
-                                        Kind.GUARDS,
-                                        Kind.LEFT_BEHIND,
-                                        Kind.BOOTS, Kind.MIGRATIONS)
+                        && Stream.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.MIGRATIONS)
                                 .anyMatch(kind -> key.startsWith(kind.key(""))));
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())

@@ -65,19 +65,19 @@ final class NodeKeys implements Door {
     }
 
     /** It has got into no cluster: its secrets are those again. */
-void revert(String oldToken, Credentials old) throws IOException {
-adopt(oldToken);
-if (old != null) {
-adopt(old.authority());
-} else if (credentials != null) {
-credentials = null;
-Files.deleteIfExists(settings.data().resolve(KEY_FILE));
-Files.deleteIfExists(settings.data().resolve(TokenFile.AUTHORITY));
-Files.deleteIfExists(settings.tokenFile().resolveSibling(TokenFile.AUTHORITY));
-}
-}
+    void revert(String oldToken, Credentials old) throws IOException {
+        adopt(oldToken);
+        if (old != null) {
+            adopt(old.authority());
+        } else if (credentials != null) {
+            credentials = null;
+            Files.deleteIfExists(settings.data().resolve(KEY_FILE));
+            Files.deleteIfExists(settings.data().resolve(TokenFile.AUTHORITY));
+            Files.deleteIfExists(settings.tokenFile().resolveSibling(TokenFile.AUTHORITY));
+        }
+    }
 
-/** Null while it speaks plain text. */
+    /** Null while it speaks plain text. */
     Credentials credentials() {
         return credentials;
     }

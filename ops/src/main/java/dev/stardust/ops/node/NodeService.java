@@ -1,10 +1,10 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.api.Door;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Identity;
@@ -180,12 +180,17 @@ final class NodeService implements AutoCloseable {
             synchronized (this) {
                 requireStandby();
                 starting = true;
-String token = keys.token();
-Credentials credentials = keys.credentials();
-try { return new Made(work.run(), settings.bind() + ":" + settings.portBase()); } catch (IOException | RuntimeException e) {
-if (seat.identity().cluster().isEmpty()) { keys.revert(token, credentials); }
-throw e;
-} finally { starting = false;
+                String token = keys.token();
+                Credentials credentials = keys.credentials();
+                try {
+                    return new Made(work.run(), settings.bind() + ":" + settings.portBase());
+                } catch (IOException | RuntimeException e) {
+                    if (seat.identity().cluster().isEmpty()) {
+                        keys.revert(token, credentials);
+                    }
+                    throw e;
+                } finally {
+                    starting = false;
                 }
             }
         });

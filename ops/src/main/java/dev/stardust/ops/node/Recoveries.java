@@ -1,14 +1,12 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.cli.CliException;
-import java.util.Comparator;
-import java.util.Optional;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
@@ -21,8 +19,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -36,7 +36,8 @@ final class Recoveries implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Recoveries.class);
     private static final long LOOK_MS = 2_000;
     private static final long JOINED_WITHIN_NS = TimeUnit.MINUTES.toNanos(2);
-private static final Comparator<Clusters.Standing> NEWEST = Comparator.comparingLong(Clusters.Standing::generation).thenComparingLong(Clusters.Standing::revision);
+    private static final Comparator<Clusters.Standing> NEWEST =
+            Comparator.comparingLong(Clusters.Standing::generation).thenComparingLong(Clusters.Standing::revision);
 
     private final Settings settings;
     private final Seat seat;
@@ -176,8 +177,12 @@ private static final Comparator<Clusters.Standing> NEWEST = Comparator.comparing
         Optional<Peers.Peer> ahead = living.stream()
                 .filter(peer -> NEWEST.compare(peer.standing(), standing("")) > 0)
                 .max(Comparator.comparing(Peers.Peer::standing, NEWEST));
-        Entries newest = ahead.map(peer -> Entries.of(keys.client(peer.address()).ask(Clusters.BACKUP, null))).orElseGet(() -> Entries.of(seat.state()));
-        String from = request.backup() != null ? "the backup of " + source.made() : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
+        Entries newest = ahead.map(
+                        peer -> Entries.of(keys.client(peer.address()).ask(Clusters.BACKUP, null)))
+                .orElseGet(() -> Entries.of(seat.state()));
+        String from = request.backup() != null
+                ? "the backup of " + source.made()
+                : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
         Entries entries = request.backup() == null ? newest : Entries.of(source).withCopiesOf(newest);
@@ -195,19 +200,28 @@ private static final Comparator<Clusters.Standing> NEWEST = Comparator.comparing
     }
 
     /** Such a node would go on with the old registry. */
-private void requireNoOlder(Map<String, String> hosts, List<Peers.Peer> living, Picture picture) {
-hosts.forEach((id, address) -> {
-if (!picture.isUpgraded(id) && living.stream().noneMatch(peer -> peer.host().equals(id)) && answers(id, address)) {
-throw new ClusterException(ErrorCode.REFUSED, "the node at " + address + " runs an older Stardust, which joins no new registry: upgrade or stop it");
-}
-});
-}
+    private void requireNoOlder(Map<String, String> hosts, List<Peers.Peer> living, Picture picture) {
+        hosts.forEach((id, address) -> {
+            if (!picture.isUpgraded(id)
+                    && living.stream().noneMatch(peer -> peer.host().equals(id))
+                    && answers(id, address)) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "the node at " + address
+                                + " runs an older Stardust, which joins no new registry: upgrade or stop it");
+            }
+        });
+    }
 
-private boolean answers(String id, String address) {
-try { return keys.client(address).ask(Nodes.SELF, null).id().equals(id); } catch (CliException e) { return false; }
-}
+    private boolean answers(String id, String address) {
+        try {
+            return keys.client(address).ask(Nodes.SELF, null).id().equals(id);
+        } catch (CliException e) {
+            return false;
+        }
+    }
 
-private void requireNoMajority(List<Peers.Peer> living) {
+    private void requireNoMajority(List<Peers.Peer> living) {
         if (standing("").member()
                 || living.stream().anyMatch(peer -> peer.standing().member())) {
             throw new ClusterException(

@@ -1,11 +1,9 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RaftSettings;
@@ -16,6 +14,8 @@ import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -114,8 +114,13 @@ final class Seat implements AutoCloseable {
     /** Takes its place if it waits for a majority, and there is one by now. */
     synchronized void retry() throws IOException, InterruptedException {
         if (waits && registry != null && registry.leader().isPresent()) {
-try { renew(); } catch (IOException | RuntimeException e) { left.completeExceptionally(e); throw e; }
-}
+            try {
+                renew();
+            } catch (IOException | RuntimeException e) {
+                left.completeExceptionally(e);
+                throw e;
+            }
+        }
     }
 
     /** Starts its parts anew, once something that they are made with has changed. */
@@ -141,11 +146,16 @@ try { renew(); } catch (IOException | RuntimeException e) { left.completeExcepti
             sponsor.admit(
                     new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
-if (!identity.cluster().isEmpty()) {
-// That registry may never have heard of this host, nor of its VMs.
-Compare unknown = new Compare.Absent(Kind.RECLAIMS.key(next.hostId()));
-fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(unknown), List.of(Kind.RECLAIMS.put(next.hostId(), Inventory.LATE)))).toCompletableFuture().join();
-}
+            if (!identity.cluster().isEmpty()) {
+                // That registry may never have heard of this host, nor of its VMs.
+                Compare unknown = new Compare.Absent(Kind.RECLAIMS.key(next.hostId()));
+                fresh.commit(new Txn(
+                                UUID.randomUUID().toString(),
+                                List.of(unknown),
+                                List.of(Kind.RECLAIMS.put(next.hostId(), Inventory.LATE))))
+                        .toCompletableFuture()
+                        .join();
+            }
         });
     }
 
@@ -178,7 +188,12 @@ fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(unknown), List.of(Kin
             throw e;
         }
         identity = next;
-try { become(registry); } catch (IOException | RuntimeException e) { waitForMajority(); throw e; }
+        try {
+            become(registry);
+        } catch (IOException | RuntimeException e) {
+            waitForMajority();
+            throw e;
+        }
     }
 
     private RaftRegistry open(Identity as, Beginning how, boolean existing) throws IOException {

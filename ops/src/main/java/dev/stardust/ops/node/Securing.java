@@ -1,16 +1,16 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.time.Duration;
@@ -32,9 +32,8 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
     private static final int LONGEST_TOKEN_S = 30 * 86_400;
     private static final long LOOK_MS = 300;
 
-/** The setting with the id of the host that has made the authority of a cluster in plain text. */
-private static final String SWITCHED_BY = "secured-by";
-
+    /** The setting with the id of the host that has made the authority of a cluster in plain text. */
+    private static final String SWITCHED_BY = "secured-by";
 
     Clusters.Token token(Integer seconds) {
         int life = Objects.requireNonNullElse(seconds, USUAL_TOKEN_S);
@@ -71,10 +70,13 @@ private static final String SWITCHED_BY = "secured-by";
             peers.answering(waiting).forEach(peer -> waiting.remove(peer.host()));
         }
         Function<String, ApiClient> plain = address -> new ApiClient(address, keys.token());
-        if (keys.credentials() == null) { claim(); }
-// No secret goes out in plain text in a cluster that never spoke it.
-boolean mixed = keys.credentials() == null || picture.find(Kind.SETTINGS, SWITCHED_BY).isPresent();
-List<Peers.Peer> switching = mixed ? peers.answering(waiting, plain) : List.of();
+        if (keys.credentials() == null) {
+            claim();
+        }
+        // No secret goes out in plain text in a cluster that never spoke it.
+        boolean mixed = keys.credentials() == null
+                || picture.find(Kind.SETTINGS, SWITCHED_BY).isPresent();
+        List<Peers.Peer> switching = mixed ? peers.answering(waiting, plain) : List.of();
         Authority authority = keys.credentials() == null
                 ? Authority.make(seat.identity().cluster(), Instant.now())
                 : keys.authority();
@@ -101,17 +103,30 @@ List<Peers.Peer> switching = mixed ? peers.answering(waiting, plain) : List.of()
     }
 
     /** Hosts of two authorities would never meet again. */
-private void claim() {
-String self = seat.identity().hostId();
-seat.member().catalog().change("securing the cluster", picture -> {
-picture.find(Kind.SETTINGS, SWITCHED_BY).filter(host -> !host.equals(self) && picture.hosts().containsKey(host)).ifPresent(host -> {
-throw new ClusterException(ErrorCode.CONFLICT, "host " + picture.hostName(host) + " has begun that: run 'stardust cluster secure' there");
-});
-return new Change<>(List.of(picture.unchanged(Kind.SETTINGS, SWITCHED_BY)), List.of(Kind.SETTINGS.put(SWITCHED_BY, self)), null);
-}).toCompletableFuture().join();
-}
+    private void claim() {
+        String self = seat.identity().hostId();
+        seat.member()
+                .catalog()
+                .change("securing the cluster", picture -> {
+                    picture.find(Kind.SETTINGS, SWITCHED_BY)
+                            .filter(host ->
+                                    !host.equals(self) && picture.hosts().containsKey(host))
+                            .ifPresent(host -> {
+                                throw new ClusterException(
+                                        ErrorCode.CONFLICT,
+                                        "host " + picture.hostName(host)
+                                                + " has begun that: run 'stardust cluster secure' there");
+                            });
+                    return new Change<>(
+                            List.of(picture.unchanged(Kind.SETTINGS, SWITCHED_BY)),
+                            List.of(Kind.SETTINGS.put(SWITCHED_BY, self)),
+                            null);
+                })
+                .toCompletableFuture()
+                .join();
+    }
 
-private void awaitAll(Peers peers, Map<String, String> hosts) throws InterruptedException {
+    private void awaitAll(Peers peers, Map<String, String> hosts) throws InterruptedException {
         long endNs = System.nanoTime() + PAUSE.toNanos();
         while (seat.now().filter(Member::speaksTls).isEmpty()
                 || peers.answering(hosts).stream()

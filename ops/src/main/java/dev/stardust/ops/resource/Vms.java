@@ -32,9 +32,10 @@ public final class Vms {
                     "/vms/{vm}/migrate", Migrate.class, Migration.class, "Moves a VM to another host while it runs.")
             .asJob();
 
-    public static final Operation<Void, Named> CANCEL_MIGRATION = Operation.delete("/vms/{vm}/migrate", Named.class, "Calls a migration off; answers once the VM is known to stay.");
+    public static final Operation<Void, Named> CANCEL_MIGRATION = Operation.delete(
+            "/vms/{vm}/migrate", Named.class, "Calls a migration off; answers once the VM is known to stay.");
 
-/** A word of {@link #SHUT_DOWN}. */
+    /** A word of {@link #SHUT_DOWN}. */
     public static final String TIME = "time";
 
     private Vms() {}
@@ -198,8 +199,10 @@ public final class Vms {
      * @param mibPerSecond missing for no limit
      */
     public record Migrate(@Needed String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
-    /** On the usual terms. */
-    public Migrate(String to) { this(to, null, null, null); }
+        /** On the usual terms. */
+        public Migrate(String to) {
+            this(to, null, null, null);
+        }
     }
 
     /**
@@ -209,9 +212,20 @@ public final class Vms {
      * @param bytes that were sent
      * @param estimateMs how long the guest would stand still for what its last round has left
      */
-    public record Migration(String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes, long estimateMs) {
-    /** One without an estimate. */
-    public Migration(String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) { this(vm, to, phase, totalMs, pausedUs, rounds, bytes, 0); }
+    public record Migration(
+            String vm,
+            String to,
+            String phase,
+            long totalMs,
+            long pausedUs,
+            List<Round> rounds,
+            long bytes,
+            long estimateMs) {
+        /** One without an estimate. */
+        public Migration(
+                String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) {
+            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, 0);
+        }
     }
 
     /**

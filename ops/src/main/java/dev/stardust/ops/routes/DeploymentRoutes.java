@@ -75,8 +75,8 @@ final class DeploymentRoutes {
         DeploymentSpec spec = parse(name(file), file.body(), Map.of());
         Revision revision = revision(file);
         return resolved(spec, spec.name(), "", null).thenCompose(wanted -> {
-            DeploymentPlan plan =
-                    DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null, Set.of()));
+            DeploymentPlan plan = DeploymentPlan.of(
+                    wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null, Set.of()));
             Plan told = describe(wanted.picture(), spec.name(), plan.changes());
             if (!keeps) {
                 return CompletableFuture.completedStage(told);
@@ -108,7 +108,7 @@ final class DeploymentRoutes {
     }
 
     /** Plan and scaled entries are as {@link DeployOptions} has them. */
-CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, Job job) {
+    CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, Job job) {
         DeploymentSpec spec = parse(revision.file(), text, revision.counts());
         return resolved(spec, spec.name(), "", null)
                 .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan, scaled), job));
@@ -126,7 +126,8 @@ CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<St
                 new HashSet<>(file.all("fresh-disk")));
     }
 
-    private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan, Set<String> scaled) { return new DeployOptions(revision.prune(), revision.freshDisks(), false, spec.update(), revision, plan, scaled);
+    private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan, Set<String> scaled) {
+        return new DeployOptions(revision.prune(), revision.freshDisks(), false, spec.update(), revision, plan, scaled);
     }
 
     private static Plan describe(Picture picture, String deployment, List<VmChange> changes) {

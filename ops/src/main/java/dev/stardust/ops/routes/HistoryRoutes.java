@@ -124,7 +124,11 @@ final class HistoryRoutes {
             Map<String, Integer> both = new TreeMap<>(last.counts());
             both.putAll(counts);
             return again(
-                    last, both, counts.keySet(), "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""), job);
+                    last,
+                    both,
+                    counts.keySet(),
+                    "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""),
+                    job);
         });
     }
 
@@ -141,7 +145,8 @@ final class HistoryRoutes {
         });
     }
 
-    private CompletionStage<Plan> again(Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
+    private CompletionStage<Plan> again(
+            Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
         return deployments.deploy(
                 file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, scaled, job);
     }

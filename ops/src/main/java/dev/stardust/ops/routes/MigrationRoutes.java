@@ -1,8 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.resource.Named;
-import java.util.Objects;
-import dev.stardust.migration.core.Terms;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -11,9 +8,11 @@ import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
@@ -22,6 +21,7 @@ import dev.stardust.vm.catalog.Placement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -37,8 +37,8 @@ final class MigrationRoutes {
 
     private static final Duration LOOK_AT_END = Duration.ofMillis(10);
     private static final int UNANSWERED_LIMIT = 300;
-private static final int MOST_DOWNTIME_MS = 10_000;
-private static final int MOST_MIBS = 99_999;
+    private static final int MOST_DOWNTIME_MS = 10_000;
+    private static final int MOST_MIBS = 99_999;
 
     private final Supplier<Member> node;
 
@@ -47,53 +47,71 @@ private static final int MOST_MIBS = 99_999;
     }
 
     void addTo(Routes routes) {
-        routes.on(Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, terms(call.body()), call.job()));
-routes.on(Vms.CANCEL_MIGRATION, call -> cancel(call.word("vm")));
-}
+        routes.on(
+                Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, terms(call.body()), call.job()));
+        routes.on(Vms.CANCEL_MIGRATION, call -> cancel(call.word("vm")));
+    }
 
-private static Terms terms(Vms.Migrate asked) {
-return new Terms(within("the downtime in ms", asked.maxDowntimeMs(), MOST_DOWNTIME_MS), within("the timeout in s", asked.timeoutS(), Terms.LONGEST_S), within("the bandwidth in MiB/s", asked.mibPerSecond(), MOST_MIBS));
-}
+    private static Terms terms(Vms.Migrate asked) {
+        return new Terms(
+                within("the downtime in ms", asked.maxDowntimeMs(), MOST_DOWNTIME_MS),
+                within("the timeout in s", asked.timeoutS(), Terms.LONGEST_S),
+                within("the bandwidth in MiB/s", asked.mibPerSecond(), MOST_MIBS));
+    }
 
-private static int within(String what, Integer value, int most) {
-if (value != null && (value < 1 || value > most)) {
-throw new ClusterException(ErrorCode.USAGE, what + " is from 1 to " + most + ", not " + value);
-}
-return Objects.requireNonNullElse(value, 0);
-}
+    private static int within(String what, Integer value, int most) {
+        if (value != null && (value < 1 || value > most)) {
+            throw new ClusterException(ErrorCode.USAGE, what + " is from 1 to " + most + ", not " + value);
+        }
+        return Objects.requireNonNullElse(value, 0);
+    }
 
-private CompletionStage<Named> cancel(String vm) {
-Member member = node.get();
-return member.catalog().current().thenCompose(picture -> {
-String source = picture.placed(vm).host();
-picture.requireUpgraded();
-return member.hosts().<Migrations.Command, Migrations.Answer>ask(source, Migrations.NAME, LOOK_TIMEOUT, "cancelling the migration", told -> new Migrations.Cancel(vm, told))
-.thenCompose(answer -> {
-if (answer.code() != null) { throw new ClusterException(answer.code(), answer.message()); }
-return stayed(member, vm, source, 0);
-});
-});
-}
+    private CompletionStage<Named> cancel(String vm) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            String source = picture.placed(vm).host();
+            picture.requireUpgraded();
+            return member.hosts()
+                    .<Migrations.Command, Migrations.Answer>ask(
+                            source,
+                            Migrations.NAME,
+                            LOOK_TIMEOUT,
+                            "cancelling the migration",
+                            told -> new Migrations.Cancel(vm, told))
+                    .thenCompose(answer -> {
+                        if (answer.code() != null) {
+                            throw new ClusterException(answer.code(), answer.message());
+                        }
+                        return stayed(member, vm, source, 0);
+                    });
+        });
+    }
 
-private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
-return member.catalog().current().thenCompose(picture -> {
-if (!picture.placed(vm).host().equals(source)) {
-throw new ClusterException(ErrorCode.CONFLICT, "it was too late: VM " + vm + " has moved");
-}
-if (looks > UNANSWERED_LIMIT) {
-throw new ClusterException(ErrorCode.TIMEOUT, "the migration of " + vm + " is not over yet: see 'stardust ps'");
-}
-return picture.goingTo(vm).isEmpty() ? CompletableFuture.completedStage(new Named(vm)) : Hosts.later(LOOK_EVERY, () -> stayed(member, vm, source, looks + 1));
-});
-}
+    private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
+        return member.catalog().current().thenCompose(picture -> {
+            if (!picture.placed(vm).host().equals(source)) {
+                throw new ClusterException(ErrorCode.CONFLICT, "it was too late: VM " + vm + " has moved");
+            }
+            if (looks > UNANSWERED_LIMIT) {
+                throw new ClusterException(
+                        ErrorCode.TIMEOUT, "the migration of " + vm + " is not over yet: see 'stardust ps'");
+            }
+            return picture.goingTo(vm).isEmpty()
+                    ? CompletableFuture.completedStage(new Named(vm))
+                    : Hosts.later(LOOK_EVERY, () -> stayed(member, vm, source, looks + 1));
+        });
+    }
 
     /** @param why as {@link Move} takes it */
-    CompletionStage<Migration> migrate(String vm, String toHost, String why, Terms terms, Job job) { Member member = node.get();
+    CompletionStage<Migration> migrate(String vm, String toHost, String why, Terms terms, Job job) {
+        Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
             Placement place = picture.placed(vm);
             String target = picture.hostNamed(toHost);
             picture.requireMovable(vm);
-if (!terms.equals(Terms.USUAL)) { picture.requireUpgraded(); }
+            if (!terms.equals(Terms.USUAL)) {
+                picture.requireUpgraded();
+            }
             picture.requireAlive(vm);
             if (target.equals(place.host())) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is on " + toHost + " already");
@@ -187,7 +205,8 @@ if (!terms.equals(Terms.USUAL)) { picture.requireUpgraded(); }
                     progress.totalMs(),
                     progress.pausedUs(),
                     rounds,
-                    rounds.stream().mapToLong(Round::bytes).sum(), progress.estimateMs());
+                    rounds.stream().mapToLong(Round::bytes).sum(),
+                    progress.estimateMs());
         }
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.migration.core.Terms;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -8,6 +7,7 @@ import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;

@@ -40,8 +40,8 @@ final class Witness implements Routes.Around {
     private static final Pattern BRACES = Pattern.compile("\\{(\\w+)}");
 
     private final Supplier<Optional<Member>> node;
-private int fetches;
-private CompletableFuture<Void> downloads;
+    private int fetches;
+    private CompletableFuture<Void> downloads;
 
     Witness(Supplier<Optional<Member>> node) {
         this.node = node;
@@ -82,7 +82,8 @@ private CompletableFuture<Void> downloads;
         if (FETCHED.matcher(operation.path()).matches()) {
             fetching(member);
             return begun(noted)
-                    .whenComplete((done, failure) -> CompletableFuture.delayedExecutor(NEXT_REQUEST_S, TimeUnit.SECONDS).execute(this::fetched));
+                    .whenComplete((done, failure) -> CompletableFuture.delayedExecutor(NEXT_REQUEST_S, TimeUnit.SECONDS)
+                            .execute(this::fetched));
         }
         CompletableFuture<Void> held = new CompletableFuture<>();
         var unused = member.catalog().holding(() -> held);
@@ -90,11 +91,15 @@ private CompletableFuture<Void> downloads;
     }
 
     /** What throws at once ends a hold too. */
-private static <A> CompletionStage<A> begun(Supplier<CompletionStage<A>> work) {
-try { return work.get(); } catch (RuntimeException e) { return CompletableFuture.failedFuture(e); }
-}
+    private static <A> CompletionStage<A> begun(Supplier<CompletionStage<A>> work) {
+        try {
+            return work.get();
+        } catch (RuntimeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
 
-/** One hold for all requests of a download: a collection waits only for those that began before it. */
+    /** One hold for all requests of a download: a collection waits only for those that began before it. */
     private synchronized void fetching(Member member) {
         if (fetches++ == 0) {
             CompletableFuture<Void> held = new CompletableFuture<>();

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.stream.Stream;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -28,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Finds out what {@link RebalancePlan} needs: which VMs may move, and what of each is its own. */
 public record Balance(HostDesk hosts) {
@@ -55,8 +55,13 @@ public record Balance(HostDesk hosts) {
     /** Why a VM is never moved for balance; empty if it may be. */
     public static Optional<String> fixedBy(Picture picture, VmEntry vm) {
         try {
-            vm.spec().requireSavable(); } catch (ClusterException e) { return Optional.of(e.getMessage()); }
-if (!vm.spec().extras().volumes().isEmpty()) { return Optional.of("it has volumes, which move only when asked"); }
+            vm.spec().requireSavable();
+        } catch (ClusterException e) {
+            return Optional.of(e.getMessage());
+        }
+        if (!vm.spec().extras().volumes().isEmpty()) {
+            return Optional.of("it has volumes, which move only when asked");
+        }
         if (vm.ruled().stays()) {
             return Optional.of("it has 'rebalance: false'");
         }
@@ -86,9 +91,13 @@ if (!vm.spec().extras().volumes().isEmpty()) { return Optional.of("it has volume
                                 (long) vm.spec().memoryMib() << 20));
             }
         });
-        List<Candidate> free = guessed.values().stream().filter(guess -> fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty()).toList();
-// By all, to tell why some stay; by those that may move, so that the others do not take all turns.
-Set<String> sources = Stream.of(List.copyOf(guessed.values()), free).flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size())).stream())
+        List<Candidate> free = guessed.values().stream()
+                .filter(guess ->
+                        fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty())
+                .toList();
+        // By all, to tell why some stay; by those that may move, so that the others do not take all turns.
+        Set<String> sources = Stream.of(List.copyOf(guessed.values()), free)
+                .flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size())).stream())
                 .map(RebalancePlan.Step::from)
                 .collect(Collectors.toSet());
         Map<String, String> staying = new ConcurrentSkipListMap<>();

@@ -17,7 +17,13 @@ import java.util.TreeSet;
  * @param scaled entries of the file whose VMs alone are started or stopped, while none is changed; empty for a whole deployment
  */
 public record DeployOptions(
-        boolean prune, Set<String> freshDisks, boolean back, Update update, Revision revision, String plan, Set<String> scaled) {
+        boolean prune,
+        Set<String> freshDisks,
+        boolean back,
+        Update update,
+        Revision revision,
+        String plan,
+        Set<String> scaled) {
     /** Nothing is stopped and nothing is lost. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
@@ -38,10 +44,10 @@ public record DeployOptions(
 
     public DeployOptions {
         freshDisks = new TreeSet<>(freshDisks);
-scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // What an older version tells.
-}
+        scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // What an older version tells.
+    }
 
-boolean reaches(String vm) {
-return scaled.isEmpty() || scaled.contains(vm.replaceFirst("-[0-9]+$", ""));
-}
+    boolean reaches(String vm) {
+        return scaled.isEmpty() || scaled.contains(vm.replaceFirst("-[0-9]+$", ""));
+    }
 }

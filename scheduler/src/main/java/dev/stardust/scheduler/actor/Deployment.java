@@ -143,21 +143,27 @@ final class Deployment {
             case STOP ->
                 where(step, place -> act(step.vm(), place, HostActor.Verb.END))
                         .thenApply(reply -> reply.code() == ErrorCode.NOT_FOUND ? VmReply.done(step.vm()) : reply);
-            case RUN_AS -> where(step, place -> written(step).thenCompose(done -> runAs(step, place))).thenCompose(reply -> {
-                    boolean absent = reply.code() == ErrorCode.NOT_FOUND;
-                    // It has moved, or was never started since the node died that led its first deployment.
-                    return absent
-                            ? where(step, place -> place.equals(step.place()) ? startAnew(step) : runAs(step, place))
-                            : CompletableFuture.completedFuture(reply);
-                });
+            case RUN_AS ->
+                where(step, place -> written(step).thenCompose(done -> runAs(step, place)))
+                        .thenCompose(reply -> {
+                            boolean absent = reply.code() == ErrorCode.NOT_FOUND;
+                            // It has moved, or was never started since the node died that led its first deployment.
+                            return absent
+                                    ? where(
+                                            step,
+                                            place -> place.equals(step.place()) ? startAnew(step) : runAs(step, place))
+                                    : CompletableFuture.completedFuture(reply);
+                        });
         };
     }
 
     private CompletionStage<?> written(Step step) {
-return plan.waitsItsTurn(step) ? catalog.change("changing " + step.vm(), step::putForward) : CompletableFuture.completedStage(null);
-}
+        return plan.waitsItsTurn(step)
+                ? catalog.change("changing " + step.vm(), step::putForward)
+                : CompletableFuture.completedStage(null);
+    }
 
-private CompletionStage<VmReply> start(Step step) {
+    private CompletionStage<VmReply> start(Step step) {
         return hosts.tell(
                 step.place().host(),
                 step.vm(),

@@ -73,12 +73,13 @@ public final class DeploymentPlan {
         }
 
         /** Writes down what it is to be, if it is still there. */
-Change<Boolean> putForward(Picture now) {
-boolean there = now.placements().containsKey(vm());
-return new Change<>(List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(entry) : List.of(), there);
-}
+        Change<Boolean> putForward(Picture now) {
+            boolean there = now.placements().containsKey(vm());
+            return new Change<>(
+                    List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(entry) : List.of(), there);
+        }
 
-/** A guard holds only for the worker that it was written for. */
+        /** A guard holds only for the worker that it was written for. */
         private List<Op> writing(VmEntry next) {
             return before != null && before.failsOver() != entry.failsOver()
                     ? List.of(Kind.VMS.put(vm(), next), Kind.GUARDS.delete(vm()))
@@ -157,8 +158,8 @@ return new Change<>(List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writi
                         List.of(step.change(), step.entry().spec(), step.entry().ruled())))
                 .collect(Collectors.joining());
         Revision file = options.revision();
-String asked = file == null ? "" : Json.write(Arrays.asList(file.packed(), file.prune(), file.freshDisks()));
-return Sha256.of(deployment + told + asked).substring(0, ID_DIGITS);
+        String asked = file == null ? "" : Json.write(Arrays.asList(file.packed(), file.prune(), file.freshDisks()));
+        return Sha256.of(deployment + told + asked).substring(0, ID_DIGITS);
     }
 
     /** How its VMs are changed; null for all at once. */
@@ -195,9 +196,13 @@ return Sha256.of(deployment + told + asked).substring(0, ID_DIGITS);
                             + ": remove it by 'stardust rm " + name + "' or choose another name");
         }
         if (!options.scaled().isEmpty()) {
-return new Step(VmChange.of(name, place.host(), options.reaches(name) ? VmChange.Kind.SAME : VmChange.Kind.GONE), before, before, place);
-}
-requireItsFolders(wanted, before, place);
+            return new Step(
+                    VmChange.of(name, place.host(), options.reaches(name) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
+                    before,
+                    before,
+                    place);
+        }
+        requireItsFolders(wanted, before, place);
         boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
         // What went back to a snapshot has other disks than its image's, and keeps them.
         boolean renewed = options.update() != null
@@ -384,7 +389,7 @@ requireItsFolders(wanted, before, place);
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
         picture.vms().forEach((name, entry) -> {
-VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.STOP : VmChange.Kind.GONE;
+            VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.STOP : VmChange.Kind.GONE;
             Placement place = picture.placements().get(name);
             boolean ours = !deployment.isEmpty() && entry.deployment().equals(deployment);
             if (ours && place != null && !there.contains(name)) {
@@ -437,9 +442,11 @@ VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.ST
     }
 
     /** An update may halt, or end with its leader: what it has not reached is written down as it is. */
-boolean waitsItsTurn(Step step) { return options.update() != null && step.change().kind() == VmChange.Kind.RESTART; }
+    boolean waitsItsTurn(Step step) {
+        return options.update() != null && step.change().kind() == VmChange.Kind.RESTART;
+    }
 
-/** The number that its file gets; none if that is the last one again. */
+    /** The number that its file gets; none if that is the last one again. */
     private Optional<Integer> revision() {
         Revision file = options.revision();
         if (file == null) {

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.migration.core.Terms;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -8,6 +7,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.HostDesk;
@@ -34,16 +34,19 @@ import org.apache.pekko.actor.typed.ActorRef;
  * @param why words that follow "it was moved"; null if somebody asked for just that
  * @param terms null for the usual ones
  */
-public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
+public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo)
+        implements Wish, ClusterMessage {
     /** What a migration may take to be written down; a booking whose migration never is ends by itself. */
     private static final long BOOKED_MS = 60_000;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
 
     /** One on the usual terms. */
-public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) { this(attempt, why, null, replyTo); }
+    public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) {
+        this(attempt, why, null, replyTo);
+    }
 
-/** One that somebody asked for. */
+    /** One that somebody asked for. */
     public Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) {
         this(attempt, null, replyTo);
     }
@@ -67,7 +70,7 @@ public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) { 
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
         picture.requireMovable(name);
-target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
+        target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
             throw new ClusterException(
                     ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
         });

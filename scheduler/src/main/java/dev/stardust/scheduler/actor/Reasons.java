@@ -68,7 +68,7 @@ public record Reasons(Picture picture, String name) {
                 .or(() -> Optional.of("it is not to run, or has only just started")
                         .filter(why -> !guarded))
                 .or(() -> FailoverPlan.obstacle(picture, name, now))
-.or(() -> Optional.of(
+                .or(() -> Optional.of(
                                 voters < Fence.LEAST_VOTERS
                                         ? "that takes " + Fence.LEAST_VOTERS + " hosts"
                                         : "its node was stopped, or has only just started")

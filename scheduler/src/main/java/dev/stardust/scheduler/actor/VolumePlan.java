@@ -57,10 +57,15 @@ final class VolumePlan {
     }
 
     private void requireFilled(String volume) {
-        picture.usersOf(volume).stream().filter(vm -> picture.goingTo(vm).isPresent()).findFirst().ifPresent(vm -> {
-throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " is being migrated with VM " + vm + ": wait until that is over");
-});
-if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
+        picture.usersOf(volume).stream()
+                .filter(vm -> picture.goingTo(vm).isPresent())
+                .findFirst()
+                .ifPresent(vm -> {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "volume " + volume + " is being migrated with VM " + vm + ": wait until that is over");
+                });
+        if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "volume " + volume + " has not got its content yet: if its copy broke off, 'stardust volume reset "

@@ -1,8 +1,7 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -16,6 +15,7 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class Caretaker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Caretaker.class);
     private static final long LOOK_MS = 300;
-private static final int TRIES = 10;
+    private static final int TRIES = 10;
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration AGAIN = Duration.ofSeconds(5);
 
@@ -95,19 +95,26 @@ private static final int TRIES = 10;
                 clear = clear.thenCompose(done -> delete(vm, volume, TRIES));
             }
         }
-        return clear.thenCompose(done -> hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.StartVm(vm, spec, picture.placed(vm).epoch(), told)))
+        return clear.thenCompose(done -> hosts.tell(
+                        host,
+                        vm,
+                        ACT_TIMEOUT,
+                        told -> new HostActor.StartVm(
+                                vm, spec, picture.placed(vm).epoch(), told)))
                 .thenAccept(VmReply::orThrow);
     }
 
     /** A VM that is removed has its volumes a moment longer. */
     private CompletionStage<?> delete(String vm, VolumeMount volume, int tries) {
-        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told)).thenCompose(reply -> {
-            if (!reply.ok() && tries > 1) {
-                return Hosts.later(Duration.ofMillis(LOOK_MS), () -> delete(vm, volume, tries - 1).thenApply(done -> reply));
-            }
-            reply.orThrow();
-            return CompletableFuture.completedStage(reply);
-        });
+        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told))
+                .thenCompose(reply -> {
+                    if (!reply.ok() && tries > 1) {
+                        return Hosts.later(Duration.ofMillis(LOOK_MS), () -> delete(vm, volume, tries - 1)
+                                .thenApply(done -> reply));
+                    }
+                    reply.orThrow();
+                    return CompletableFuture.completedStage(reply);
+                });
     }
 
     /** Nothing is ended on old news, nor at first sight: its name may be about to be another's. */

@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.Optional;
-import dev.stardust.vm.network.PortForward;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -14,6 +12,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
@@ -22,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** What becomes of the guarded VMs of hosts that have died. Pure, so a new leader goes on where the last one was. */
@@ -53,7 +53,8 @@ public final class FailoverPlan {
                 } else {
                     looking.put(vm, step);
                     demands.add(
-                            Demand.of(picture, step.entry(), step.entry().spec().needs()).liking(portsTaken(picture, step.entry().spec())));
+                            Demand.of(picture, step.entry(), step.entry().spec().needs())
+                                    .liking(portsTaken(picture, step.entry().spec())));
                 }
             }
         });
@@ -83,25 +84,30 @@ public final class FailoverPlan {
     }
 
     /** Hosts on which another VM has one of its ports are the last that it goes to. */
-private static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
-List<PortForward> ports = portsOf(vm).toList();
-Map<String, Double> taken = new HashMap<>();
-if (!ports.isEmpty()) {
-picture.placements().forEach((name, place) -> picture.find(Kind.VMS, name)
-.filter(other -> portsOf(other.spec()).anyMatch(port -> ports.stream().anyMatch(port::collides)))
-.ifPresent(other -> taken.put(place.host(), -Demand.BESIDE)));
-}
-return taken;
-}
+    private static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
+        List<PortForward> ports = portsOf(vm).toList();
+        Map<String, Double> taken = new HashMap<>();
+        if (!ports.isEmpty()) {
+            picture.placements().forEach((name, place) -> picture.find(Kind.VMS, name)
+                    .filter(other -> portsOf(other.spec())
+                            .anyMatch(port -> ports.stream().anyMatch(port::collides)))
+                    .ifPresent(other -> taken.put(place.host(), -Demand.BESIDE)));
+        }
+        return taken;
+    }
 
-private static Stream<PortForward> portsOf(ResolvedSpec vm) { return vm.networks().stream().flatMap(nic -> nic.ports().stream()); }
+    private static Stream<PortForward> portsOf(ResolvedSpec vm) {
+        return vm.networks().stream().flatMap(nic -> nic.ports().stream());
+    }
 
-/** Why a VM would wait if its host died now. */
-public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
-return Optional.of(begun(picture, vm, picture.placed(vm), now)).filter(step -> step.entry() == null).map(Step::words);
-}
+    /** Why a VM would wait if its host died now. */
+    public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
+        return Optional.of(begun(picture, vm, picture.placed(vm), now))
+                .filter(step -> step.entry() == null)
+                .map(Step::words);
+    }
 
-private static Step waits(String vm, Placement from, String why) {
+    private static Step waits(String vm, Placement from, String why) {
         return new Step(vm, from, "", null, why);
     }
 

@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.stream.Stream;
-import dev.stardust.vm.spec.Update;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -26,6 +24,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,6 +32,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class DeploymentPlanTest {
@@ -395,27 +395,44 @@ final class DeploymentPlanTest {
     }
 
     private static RegistryState deployed(VmEntry... vms) {
-        RegistryState state = RegistryState.EMPTY.apply(TERM, 1, txn("first", plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vms)))).state();
-        HostEntry host = new HostEntry("a", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2, true, HostEntry.LEVEL);
-        return state.apply(TERM, 2, new Txn("host", List.of(), List.of(Kind.HOSTS.put("a", host), Kind.ALIVE.put("a", "boot")))).state();
+        RegistryState state = RegistryState.EMPTY
+                .apply(TERM, 1, txn("first", plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vms))))
+                .state();
+        HostEntry host = new HostEntry(
+                "a", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2, true, HostEntry.LEVEL);
+        return state.apply(
+                        TERM,
+                        2,
+                        new Txn("host", List.of(), List.of(Kind.HOSTS.put("a", host), Kind.ALIVE.put("a", "boot"))))
+                .state();
     }
 
     @Test
     void anUpdateWritesAVmDownOnlyWhenItIsItsTurn() {
         RegistryState state = deployed(vm("x", 64), vm("y", 64));
-        DeployOptions rolling = new DeployOptions(false, Set.of(), false, new Update(1, 0, 1, false, false), null, null, Set.of());
+        DeployOptions rolling =
+                new DeployOptions(false, Set.of(), false, new Update(1, 0, 1, false, false), null, null, Set.of());
         DeploymentPlan plan = DeploymentPlan.of(Picture.of(state), "d", List.of(vm("x", 128), vm("y", 128)), rolling);
         state = state.apply(TERM, 3, txn("second", plan)).state();
-        state = state.apply(TERM, 4, txn("x", plan.steps().get(0).putForward(Picture.of(state)))).state();
+        state = state.apply(TERM, 4, txn("x", plan.steps().get(0).putForward(Picture.of(state))))
+                .state();
         Map<String, VmEntry> vms = Picture.of(state).vms();
-        assertEquals(List.of(128, 64), Stream.of("x", "y").map(name -> vms.get(name).spec().memoryMib()).toList());
+        assertEquals(
+                List.of(128, 64),
+                Stream.of("x", "y")
+                        .map(name -> vms.get(name).spec().memoryMib())
+                        .toList());
     }
 
     @Test
     void scalingChangesNoVmAndLeavesOtherEntriesAlone() {
         Picture picture = Picture.of(deployed(vm("web-1", 64), vm("web-2", 64), vm("db", 64), vm("old", 64)));
         DeployOptions scaling = new DeployOptions(true, Set.of(), false, null, null, null, Set.of("web"));
-        assertEquals(List.of("db gone", "old gone", "web-1 same", "web-2 stop"),
-                DeploymentPlan.of(picture, "d", List.of(vm("web-1", 128), vm("db", 128)), scaling).changes().stream().map(one -> one.vm() + " " + one.kind().label()).sorted().toList());
+        assertEquals(
+                List.of("db gone", "old gone", "web-1 same", "web-2 stop"),
+                DeploymentPlan.of(picture, "d", List.of(vm("web-1", 128), vm("db", 128)), scaling).changes().stream()
+                        .map(one -> one.vm() + " " + one.kind().label())
+                        .sorted()
+                        .toList());
     }
 }

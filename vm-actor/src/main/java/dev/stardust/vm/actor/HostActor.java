@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.util.Objects;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
@@ -14,6 +13,7 @@ import dev.stardust.vm.worker.RemoteMachine;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;

@@ -182,7 +182,8 @@ final class HostVolumes {
     private void lieOn(Path made, ChunkId root) throws IOException {
         Manifest content = ManifestStore.read(root, chunks);
         ExtentMap.writeArriving(made.resolve(EXTENTS), content, root, store);
-        DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root).close();
+        DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root)
+                .close();
     }
 
     private DeltaVolume zeros(Path made, long sizeBytes) throws IOException {
@@ -238,7 +239,8 @@ final class HostVolumes {
     private void makeEmpty(VolumeMount volume, Path made) throws IOException {
         int mib = volume.sizeMib() == 0 ? VolumeMount.DEFAULT_SIZE_MIB : volume.sizeMib();
         Path image = made.resolve("image");
-        format(image, mib * BYTES_PER_MIB); try (DeltaVolume disk = zeros(made, mib * BYTES_PER_MIB)) {
+        format(image, mib * BYTES_PER_MIB);
+        try (DeltaVolume disk = zeros(made, mib * BYTES_PER_MIB)) {
             copy(image, disk);
             disk.flush();
         }

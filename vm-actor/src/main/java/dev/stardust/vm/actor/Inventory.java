@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.util.Optional;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -15,6 +14,7 @@ import dev.stardust.vm.worker.MachineInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 
@@ -24,9 +24,8 @@ import java.util.function.Predicate;
 public final class Inventory {
     static final String DIED = "its worker process died while the node was down";
 
-/** The reclaim of a host that was away when the registry was made: the others have gone on without it. */
-public static final String LATE = "late";
-
+    /** The reclaim of a host that was away when the registry was made: the others have gone on without it. */
+    public static final String LATE = "late";
 
     private Inventory() {}
 
@@ -127,13 +126,20 @@ public static final String LATE = "late";
     }
 
     private static boolean isOwn(String self, VmRecord record, Picture picture) {
-Placement known = picture.placements().get(record.name());
-if (known != null && known.host().equals(self)) { return true; }
-if (!picture.find(Kind.RECLAIMS, self).equals(Optional.of(LATE))) { return known == null || known.epoch() < record.epoch(); }
-return known == null && record.spec().extras().volumes().stream().flatMap(volume -> picture.find(Kind.VOLUMES, volume.name()).stream()).allMatch(entry -> entry.host().equals(self));
-}
+        Placement known = picture.placements().get(record.name());
+        if (known != null && known.host().equals(self)) {
+            return true;
+        }
+        if (!picture.find(Kind.RECLAIMS, self).equals(Optional.of(LATE))) {
+            return known == null || known.epoch() < record.epoch();
+        }
+        return known == null
+                && record.spec().extras().volumes().stream()
+                        .flatMap(volume -> picture.find(Kind.VOLUMES, volume.name()).stream())
+                        .allMatch(entry -> entry.host().equals(self));
+    }
 
-private static Step withMachine(String vm, VmRecord record, MachineInfo machine, Placement here) {
+    private static Step withMachine(String vm, VmRecord record, MachineInfo machine, Placement here) {
         if (record == null) {
             return new Step.Discard(vm);
         }

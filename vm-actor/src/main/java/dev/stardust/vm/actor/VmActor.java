@@ -37,10 +37,10 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     record RunAs(ResolvedSpec spec, boolean freshDisks, boolean anew, Consumer<VmReply> reply) implements Command {}
 
     /** Its guest was asked to shut down, within so long: it is to stay so. */
-record StayDown(int patienceS) implements Command {}
+    record StayDown(int patienceS) implements Command {}
 
-/** By now a guest that was asked to shut down in that life would have. */
-private record NotShutDown(int life) implements Command {}
+    /** By now a guest that was asked to shut down in that life would have. */
+    private record NotShutDown(int life) implements Command {}
 
     /** Its guest looks like that now. */
     record GuestIs(GuestView view) implements Command {}
@@ -72,7 +72,7 @@ private record NotShutDown(int life) implements Command {}
     private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
 
     private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
-private static final Duration HEEDED_WITHIN = Duration.ofMinutes(5);
+    private static final Duration HEEDED_WITHIN = Duration.ofMinutes(5);
 
     private final VmHost host;
     private final VmRevival revival;
@@ -175,27 +175,32 @@ private static final Duration HEEDED_WITHIN = Duration.ofMinutes(5);
                 .onMessage(Deleted.class, this::onDeleted)
                 .onMessage(RunsFor.class, this::onRunsFor)
                 .onMessage(StayDown.class, this::onStayDown)
-.onMessage(NotShutDown.class, m -> m.life() == life && isAtWork() ? stayUp() : this)
+                .onMessage(NotShutDown.class, m -> m.life() == life && isAtWork() ? stayUp() : this)
                 .onMessage(GuestIs.class, this::onGuestIs)
                 .onMessage(Revive.class, this::onRevive)
                 .build();
     }
 
     private Behavior<Command> onStayDown(StayDown m) {
-getContext().scheduleOnce(HEEDED_WITHIN.plusSeconds(Math.max(m.patienceS(), record.spec().patienceS())), getContext().getSelf(), new NotShutDown(life));
-return stayDown();
-}
+        getContext()
+                .scheduleOnce(
+                        HEEDED_WITHIN.plusSeconds(
+                                Math.max(m.patienceS(), record.spec().patienceS())),
+                        getContext().getSelf(),
+                        new NotShutDown(life));
+        return stayDown();
+    }
 
-private Behavior<Command> stayUp() {
-if (record.stoppedIn() != null) {
-record = record.wanted(null, record.restarts());
-tell();
-saveThen(() -> {});
-}
-return this;
-}
+    private Behavior<Command> stayUp() {
+        if (record.stoppedIn() != null) {
+            record = record.wanted(null, record.restarts());
+            tell();
+            saveThen(() -> {});
+        }
+        return this;
+    }
 
-private Behavior<Command> stayDown() {
+    private Behavior<Command> stayDown() {
         record = VmRevival.stopped(record);
         tell();
         saveThen(() -> {});
@@ -251,11 +256,13 @@ private Behavior<Command> stayDown() {
                 && (!state.rests() || revival.delayMs(record).isEmpty())) {
             return this;
         }
-        if (message.event() instanceof VmEvent.StartRequested && state == VmState.STARTING && record.stoppedIn() != null) {
-waiting = waiting.andThen(message.reply()); // The second half of a restart.
-return stayUp();
-}
-if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
+        if (message.event() instanceof VmEvent.StartRequested
+                && state == VmState.STARTING
+                && record.stoppedIn() != null) {
+            waiting = waiting.andThen(message.reply()); // The second half of a restart.
+            return stayUp();
+        }
+        if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
             if (state == VmState.STARTING && revival.wasRevived()) {
                 message.reply()
                         .accept(VmReply.done(record.name())); // One that fails again and again is hard to meet at rest.

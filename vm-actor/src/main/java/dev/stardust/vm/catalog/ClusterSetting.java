@@ -17,7 +17,9 @@ public enum ClusterSetting {
     /** Whether space is given back unasked. */
     COLLECT("on", "on|off", "on or off"),
     /** How long it is between two of these, and each waits before it frees anything. */
-    COLLECT_AFTER("1200", "[1-9][0-9]{0,5}", "a number of seconds");
+    COLLECT_AFTER("1200", "[1-9][0-9]{0,5}", "a number of seconds"),
+    /** How long a voter is dead before a listener gets its vote. */
+    VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds");
 
     private final String usual;
     private final String values;

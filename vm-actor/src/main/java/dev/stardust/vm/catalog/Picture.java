@@ -1,6 +1,5 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Compare;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -294,16 +294,22 @@ public final class Picture {
                 .toList();
     }
 
-/** Fails with REFUSED unless a VM can migrate, with its volumes. */
-public void requireMovable(String vm) {
-    ResolvedSpec spec = vms().get(vm).spec();
-    spec.requireSavable();
-    for (VolumeMount volume : spec.extras().volumes()) {
-        requireUpgraded();
-        if (volume.readOnly() || usersOf(volume.name()).size() > 1) {
-            throw new ClusterException(ErrorCode.REFUSED, "VM " + vm + " cannot move: a volume goes along only with a VM that writes to it and has it alone, and " + volume.name() + " is "
-                    + (volume.readOnly() ? "read-only" : "in " + String.join(", ", usersOf(volume.name()))));
+    /** Fails with REFUSED unless a VM can migrate, with its volumes. */
+    public void requireMovable(String vm) {
+        ResolvedSpec spec = vms().get(vm).spec();
+        spec.requireSavable();
+        for (VolumeMount volume : spec.extras().volumes()) {
+            requireUpgraded();
+            if (volume.readOnly() || usersOf(volume.name()).size() > 1) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "VM " + vm
+                                + " cannot move: a volume goes along only with a VM that writes to it and has it alone, and "
+                                + volume.name() + " is "
+                                + (volume.readOnly()
+                                        ? "read-only"
+                                        : "in " + String.join(", ", usersOf(volume.name()))));
+            }
         }
     }
-}
 }

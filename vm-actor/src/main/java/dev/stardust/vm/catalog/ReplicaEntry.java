@@ -28,7 +28,8 @@ public record ReplicaEntry(String holder, String base, String head, String since
     }
 
     /** The same with one batch more, of that host. */
-public ReplicaEntry plus(String writer, String batch, long batchBytes) { return new ReplicaEntry(writer, base, batch, since, bytes + batchBytes, batches + 1);
+    public ReplicaEntry plus(String writer, String batch, long batchBytes) {
+        return new ReplicaEntry(writer, base, batch, since, bytes + batchBytes, batches + 1);
     }
 
     /** The same on a manifest that has all of an earlier one in it. */

@@ -1,13 +1,14 @@
 package dev.stardust.vm.catalog;
 
-import java.util.ArrayList;
-import java.util.List;
 import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
 import dev.stardust.cluster.registry.RegistryState;
-import java.util.stream.Stream;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
 /**
  * The value of the registry key {@code volumes/NAME}: a named volume. Its host makes the disk when a VM uses it first.
  * Written again with the same value by each deployment that uses it, so that one that removes it meanwhile does not apply.
@@ -38,22 +39,29 @@ public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfil
         return new VolumeEntry(host, sizeMib, origin, filled ? null : true);
     }
 
-/** A transaction that gives a VM another host, with its volumes; any other as it is. */
-public static Txn along(Txn txn, String vm, RegistryState state) {
-    String host = txn.then().stream()
-            .flatMap(op -> op instanceof Op.Put put && put.key().equals(Kind.PLACEMENTS.key(vm)) ? Stream.of(Kind.PLACEMENTS.read(put.value()).host()) : Stream.empty())
-            .findFirst().orElse(null);
-    if (host == null) {
-        return txn;
+    /** A transaction that gives a VM another host, with its volumes; any other as it is. */
+    public static Txn along(Txn txn, String vm, RegistryState state) {
+        String host = txn.then().stream()
+                .flatMap(op -> op instanceof Op.Put put && put.key().equals(Kind.PLACEMENTS.key(vm))
+                        ? Stream.of(Kind.PLACEMENTS.read(put.value()).host())
+                        : Stream.empty())
+                .findFirst()
+                .orElse(null);
+        if (host == null) {
+            return txn;
+        }
+        List<Op> then = new ArrayList<>(txn.then());
+        for (VolumeMount mount : read(state, Kind.VMS, vm)
+                .map(entry -> entry.spec().extras().volumes())
+                .orElse(List.of())) {
+            read(state, Kind.VOLUMES, mount.name())
+                    .ifPresent(volume -> then.add(
+                            Kind.VOLUMES.put(mount.name(), new VolumeEntry(host, volume.sizeMib, volume.origin))));
+        }
+        return new Txn(txn.requestId(), txn.when(), then, txn.otherwise());
     }
-    List<Op> then = new ArrayList<>(txn.then());
-    for (VolumeMount mount : read(state, Kind.VMS, vm).map(entry -> entry.spec().extras().volumes()).orElse(List.of())) {
-        read(state, Kind.VOLUMES, mount.name()).ifPresent(volume -> then.add(Kind.VOLUMES.put(mount.name(), new VolumeEntry(host, volume.sizeMib, volume.origin))));
-    }
-    return new Txn(txn.requestId(), txn.when(), then, txn.otherwise());
-}
 
-private static <T> Optional<T> read(RegistryState state, Kind<T> kind, String name) {
-    return state.get(kind.key(name)).map(entry -> kind.read(entry.value()));
-}
+    private static <T> Optional<T> read(RegistryState state, Kind<T> kind, String name) {
+        return state.get(kind.key(name)).map(entry -> kind.read(entry.value()));
+    }
 }

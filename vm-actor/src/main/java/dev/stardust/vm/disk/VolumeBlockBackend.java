@@ -39,9 +39,11 @@ public final class VolumeBlockBackend implements BlockBackend {
     }
 
     /** Whether a flush waits for other hosts. */
-public boolean isReplicated() { return outbox != null; }
+    public boolean isReplicated() {
+        return outbox != null;
+    }
 
-public Volume volume() {
+    public Volume volume() {
         return volume;
     }
 

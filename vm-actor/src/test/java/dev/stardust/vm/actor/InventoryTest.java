@@ -1,22 +1,22 @@
 package dev.stardust.vm.actor;
 
-import java.util.ArrayList;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.actor.Inventory.Step;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.worker.MachineInfo;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -127,10 +127,15 @@ final class InventoryTest {
         if (known != null) {
             before.add(Kind.PLACEMENTS.put("vm", known));
         }
-        RegistryState state = RegistryState.EMPTY.apply(1, 1, new Txn("before", List.of(), before)).state();
+        RegistryState state = RegistryState.EMPTY
+                .apply(1, 1, new Txn("before", List.of(), before))
+                .state();
         Change<Void> change = Inventory.reclaim("me", Map.of("vm", record(VmState.RUNNING, 2)), Picture.of(state));
-        Picture after = Picture.of(state.apply(1, 2, new Txn("reclaim", change.when(), change.then())).state());
-        return after.placed("vm").host() + " " + after.placed("vm").epoch() + (after.all(Kind.LEFT_BEHIND).isEmpty() ? "" : ", kept");
+        Picture after = Picture.of(state.apply(1, 2, new Txn("reclaim", change.when(), change.then()))
+                .state());
+        return after.placements().get("vm").host() + " "
+                + after.placements().get("vm").epoch()
+                + (after.all(Kind.LEFT_BEHIND).isEmpty() ? "" : ", kept");
     }
 
     @Test

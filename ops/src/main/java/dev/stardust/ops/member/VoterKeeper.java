@@ -1,0 +1,59 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Picture;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/** On the leader: gives the vote of a host that stays dead to one that lives. One that was stopped on purpose keeps it. */
+final class VoterKeeper implements AutoCloseable {
+    private static final long LOOK_MS = 2_000;
+
+    private final RaftRegistry registry;
+    private final Catalog catalog;
+    private final EventLog events;
+    private final ScheduledExecutorService thread = Daemons.one("voters");
+    private final Map<String, Long> deadSinceNs = new HashMap<>();
+
+    VoterKeeper(RaftRegistry registry, Catalog catalog, EventLog events) {
+        this.registry = registry;
+        this.catalog = catalog;
+        this.events = events;
+        Daemons.every(thread, LOOK_MS, "looking after the voters", this::look);
+    }
+
+    private void look() {
+        Picture picture = catalog.now();
+        List<String> voters = registry.voters();
+        List<String> dead = voters.stream()
+                .filter(host -> picture.hosts().containsKey(host) && picture.stateOf(host) == HostState.DEAD)
+                .toList();
+        deadSinceNs.keySet().retainAll(dead);
+        long nowNs = System.nanoTime();
+        for (String host : dead) {
+            long deadMs = TimeUnit.NANOSECONDS.toMillis(nowNs - deadSinceNs.computeIfAbsent(host, first -> nowNs));
+            List<String> heirs = picture.living().stream()
+                    .filter(other -> !voters.contains(other) && picture.isUpgraded(other))
+                    .toList();
+            if (deadMs >= ClusterSetting.VOTER_AFTER.ms(picture)
+                    && registry.leaderTerm().isPresent()
+                    && !heirs.isEmpty()
+                    && registry.replaceVoter(host, heirs).toCompletableFuture().join()) {
+                events.add("host", picture.hostName(host), "it stays dead: another host votes in its place");
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}
