@@ -73,7 +73,7 @@ class PortableVolumeTest {
 
     @Test
     @Tag("soak")
-    void aVolumeHasOneWriterAndStaysWhereItIs() throws Exception {
+    void aVolumeHasOneWriterAndStaysWhereItIsRead() throws Exception {
         pair.cli()
                 .run(
                         "volume",
@@ -88,7 +88,6 @@ class PortableVolumeTest {
         once("one:/data", "true").refused(125, "volume one is in use", "holder");
         once("one:/data:ro", "true").refused(125, "volume one is in use", "holder");
         pair.cli().run("volume", "rm", "one").refused(4, "holder");
-        pair.cli().run("migrate", "holder", "--to", pair.first().name()).refused(6, "volumes", "one");
         pair.run("--rm", "--host", pair.first().name(), "-v", "one:/data", "busybox", "true")
                 .refused(125, "which is on " + pair.second().name());
         LocalCluster.killNode(pair.second());
@@ -98,6 +97,7 @@ class PortableVolumeTest {
         once("one:/data", "true").refused(125, "volume one is in use", "holder");
         pair.cli().run("stop", "holder").ok();
         hold("reader", "one:/data:ro", pair.second());
+        pair.cli().run("migrate", "reader", "--to", pair.first().name()).refused(6, "one is read-only");
         once("one:/data:ro", "ls /data").ok();
         pair.cli().run("start", "holder").refused(4, "volume one is in use", "reader");
         pair.remove("reader");

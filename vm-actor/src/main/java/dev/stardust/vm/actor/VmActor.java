@@ -175,7 +175,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                 .onMessage(Deleted.class, this::onDeleted)
                 .onMessage(RunsFor.class, this::onRunsFor)
                 .onMessage(StayDown.class, this::onStayDown)
-                .onMessage(NotShutDown.class, m -> m.life() == life && isAtWork() ? stayUp() : this)
+                .onMessage(NotShutDown.class, m -> m.life() == life && state.works() ? stayUp() : this)
                 .onMessage(GuestIs.class, this::onGuestIs)
                 .onMessage(Revive.class, this::onRevive)
                 .build();
@@ -238,7 +238,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     private Behavior<Command> onRunsFor(RunsFor message) {
-        if (isAtWork() && life == 0) {
+        if (state.works() && life == 0) {
             sinceMs -= message.ms();
             tell();
         }
@@ -367,7 +367,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     /** A machine that goes on tells what it waits for, if it does. */
     private Behavior<Command> goesOn(String told) {
         String reason = told.isEmpty() ? remark() : told;
-        if (isAtWork() && !reason.equals(record.reason())) {
+        if (state.works() && !reason.equals(record.reason())) {
             getContext().getLog().info("VM {}: {}", record.name(), reason.isEmpty() ? "waits no more" : reason);
             record = record.in(state, reason);
             tell();
@@ -380,9 +380,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return remark.isEmpty() ? note : remark;
     }
 
-    private boolean isAtWork() {
-        return state == VmState.RUNNING || state == VmState.OUTGOING || state == VmState.INCOMING;
-    }
+    
 
     private Behavior<Command> onShutDownLasts(ShutDownLasts message) {
         if (state == VmState.STOPPING && ending == null && message.life() == life) {
@@ -411,13 +409,13 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     private Behavior<Command> apply(VmEvent event, Consumer<VmReply> reply) {
         VmState next = VmLifecycle.next(state, event).orElse(null);
         if (next == null) {
-            reply.accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, refusal(event)));
+            reply.accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, VmWords.refusal(record, state, event)));
             return this;
         }
         getContext().getLog().info("VM {}: {} -> {} by {}", record.name(), state, next, event);
         state = next;
         sinceMs = System.currentTimeMillis();
-        record = record.in(next, reason(event));
+        record = record.in(next, VmWords.reason(record, next, event, this::remark));
         record = next.rests() ? revival.ends(record) : record;
         if (event instanceof VmEvent.CommandEnded ended) {
             record = record.withExitCode(ended.code());
@@ -657,46 +655,5 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                                         || revival.delayMs(record).isPresent()),
                         record.restarts()),
                 record));
-    }
-
-    private String refusal(VmEvent event) {
-        String what = event.getClass().getSimpleName();
-        return switch (what) {
-            case "StopRequested", "StartRequested", "RemoveRequested" ->
-                "VM " + record.name() + " is " + state.label() + ": it cannot be "
-                        + switch (what) {
-                            case "StopRequested" -> "stopped now";
-                            case "StartRequested" -> "started now";
-                            default -> "removed now; stop it first";
-                        };
-            case "OutgoingBegun" ->
-                "VM " + record.name() + " is " + state.label() + ": only a running VM can be migrated";
-            default -> "VM " + record.name() + " is " + state.label() + ": " + what + " does not apply";
-        };
-    }
-
-    /** Why it is in the state that it comes into. */
-    private String reason(VmEvent event) {
-        if (event instanceof VmEvent.StartFailed e) {
-            return e.reason();
-        }
-        if (event instanceof VmEvent.GuestEnded e && !(state == VmState.STOPPED && record.exitCode() != null)) {
-            return e.reason();
-        }
-        if (event instanceof VmEvent.CommandEnded e) {
-            return e.reason();
-        }
-        if (event instanceof VmEvent.MachineFailed e) {
-            return e.reason();
-        }
-        if (isAtWork()) {
-            return event instanceof VmEvent.Started
-                    ? remark()
-                    : record.reason(); // What it waits for, here or on its way.
-        }
-        // The end of a command is told also once its guest is stopped.
-        return state == VmState.STOPPED && record.exitCode() != null && !(event instanceof VmEvent.StopRequested)
-                ? record.reason()
-                : "";
     }
 }

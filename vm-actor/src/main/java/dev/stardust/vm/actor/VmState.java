@@ -28,4 +28,7 @@ public enum VmState {
     public String label() {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
+
+/** Whether it has a machine that runs, here or on its way. */
+boolean works() { return this == RUNNING || this == OUTGOING || this == INCOMING; }
 }

@@ -96,7 +96,7 @@ class ResolvedDevicesTest {
     }
 
     @Test
-    void aVmWithVolumesStaysAndTheyComeThroughTheRegistry() {
+    void aVmWithVolumesIsNoBaseAndTheyComeThroughTheRegistry() {
         ResolvedSpec with = resolve("rng: true").withVolumes(List.of(new VolumeMount("data", "/data", true, 64)));
         assertEquals(with, Json.read(Json.write(with), ResolvedSpec.class));
         ClusterException refused = assertThrows(ClusterException.class, with::requireMovable);
