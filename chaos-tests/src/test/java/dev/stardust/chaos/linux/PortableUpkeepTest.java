@@ -76,7 +76,7 @@ class PortableUpkeepTest {
         operator.type("exec web reboot");
         LocalCluster.await("it has booted again", Operator.LIMIT_MS, () -> operator.get("/events?name=web")
                 .toString()
-                .contains("asked for a reset"));
+                .contains("its guest reboots"));
         awaitHealthy();
         assertEquals("x\nx\nx\n 1", operator.shell("web", "cat /lives") + " " + operator.of("web", "restarts"));
         operator.out("rm --force web");

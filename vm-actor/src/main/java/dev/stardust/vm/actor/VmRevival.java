@@ -69,7 +69,10 @@ final class VmRevival {
 
     /** Why it rests, and what follows. */
     String reason(VmRecord vm) {
-        String follows = Restarts.words(care.rules(vm), vm, BOOT);
+        if (reboots(vm)) {
+return "its guest reboots";
+}
+String follows = Restarts.words(care.rules(vm), vm, BOOT);
         return vm.reason().isEmpty() || follows.isEmpty() ? vm.reason() + follows : vm.reason() + "; " + follows;
     }
 
