@@ -380,8 +380,6 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return remark.isEmpty() ? note : remark;
     }
 
-    
-
     private Behavior<Command> onShutDownLasts(ShutDownLasts message) {
         if (state == VmState.STOPPING && ending == null && message.life() == life) {
             endMachine();

@@ -70,9 +70,9 @@ final class VmRevival {
     /** Why it rests, and what follows. */
     String reason(VmRecord vm) {
         if (reboots(vm)) {
-return "its guest reboots";
-}
-String follows = Restarts.words(care.rules(vm), vm, BOOT);
+            return "its guest reboots";
+        }
+        String follows = Restarts.words(care.rules(vm), vm, BOOT);
         return vm.reason().isEmpty() || follows.isEmpty() ? vm.reason() + follows : vm.reason() + "; " + follows;
     }
 

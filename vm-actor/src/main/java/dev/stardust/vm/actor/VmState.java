@@ -29,6 +29,8 @@ public enum VmState {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
 
-/** Whether it has a machine that runs, here or on its way. */
-boolean works() { return this == RUNNING || this == OUTGOING || this == INCOMING; }
+    /** Whether it has a machine that runs, here or on its way. */
+    boolean works() {
+        return this == RUNNING || this == OUTGOING || this == INCOMING;
+    }
 }

@@ -1,12 +1,13 @@
 package dev.stardust.vm.actor;
 
 import java.util.function.Supplier;
+
 /** What users read of the steps of a VM's life. Pure. */
 final class VmWords {
-private VmWords() {}
+    private VmWords() {}
 
     /** Why that does not apply to a VM in that state. */
-static String refusal(VmRecord record, VmState state, VmEvent event) {
+    static String refusal(VmRecord record, VmState state, VmEvent event) {
         String what = event.getClass().getSimpleName();
         return switch (what) {
             case "StopRequested", "StartRequested", "RemoveRequested" ->
