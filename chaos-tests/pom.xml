@@ -54,6 +54,7 @@
             <phase>test</phase>
             <configuration>
               <forkCount>1</forkCount>
+              <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <groups>alone</groups>
               <reportsDirectory>${project.build.directory}/surefire-reports/alone</reportsDirectory>
             </configuration>

@@ -22,14 +22,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three hosts that look after their VMs, as an operator meets them. */
-@Tag("alone")
 @Timeout(300)
 class UpkeepTest {
     private static final String IDLE = "rate_mibs=0 hb_ms=200 disk_read=0";
@@ -83,7 +81,7 @@ class UpkeepTest {
         operator.await("/vms/twice", "state", "running");
         killWorker("twice");
         operator.await("/vms/twice", "reason", "given up after 1 restarts");
-        operator.await("/vms/again", "restarts", "2");
+        operator.await("/events?name=again", "", "restart 2 follows");
         operator.out("stop again");
         operator.await("/vms/again", "state", "stopped");
         assertEquals("", operator.of("again", "reason"));

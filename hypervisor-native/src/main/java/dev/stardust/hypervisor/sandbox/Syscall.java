@@ -29,6 +29,7 @@ public enum Syscall {
     MREMAP(25),
     MSYNC(26),
     MADVISE(28),
+    DUP(32),
     DUP2(33),
     NANOSLEEP(35),
     GETPID(39),

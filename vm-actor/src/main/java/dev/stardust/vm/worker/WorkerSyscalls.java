@@ -135,6 +135,8 @@ final class WorkerSyscalls {
                         Syscall.PWRITE64,
                         Syscall.LSEEK,
                         Syscall.CLOSE,
+                        // The JDK lists a folder with it, as when it begins to encrypt.
+                        Syscall.DUP,
                         Syscall.DUP2,
                         Syscall.FSYNC,
                         Syscall.FDATASYNC,
