@@ -5,8 +5,12 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.WireVersion;
 import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
@@ -21,6 +25,7 @@ public final class Hosts {
     private final Supplier<ActorSystem<?>> system;
     private final HostDirectory directory;
     private final Interpreter interpreter;
+    private final Map<ActorSystem<?>, Set<CompletableFuture<?>>> open = new ConcurrentHashMap<>();
 
     /** Speaks to actors of nodes of an older {@link WireVersion}. */
     @FunctionalInterface
@@ -61,12 +66,12 @@ public final class Hosts {
      */
     public <M, R> CompletionStage<R> ask(
             String hostId, String actor, Duration timeout, String what, Function<ActorRef<R>, M> message) {
-        return AskPattern.<M, R>ask(
-                        actor(hostId, actor),
-                        message::apply,
-                        timeout,
-                        system.get().scheduler())
+        ActorSystem<?> now = system.get();
+        return whileItLives(now, AskPattern.<M, R>ask(actor(hostId, actor), message::apply, timeout, now.scheduler()))
                 .exceptionally(failure -> {
+                    if (Causes.of(failure) instanceof ClusterException) {
+                        throw new ClusterException(ErrorCode.TIMEOUT, what + ": " + Causes.text(failure));
+                    }
                     if (Causes.of(failure) instanceof TimeoutException) {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,
@@ -74,6 +79,31 @@ public final class Hosts {
                     }
                     throw new ClusterException(ErrorCode.INTERNAL, what + ": " + Causes.text(failure));
                 });
+    }
+
+    /** The answer to an actor system that has ended never comes, and some are waited for for hours. */
+    private <R> CompletionStage<R> whileItLives(ActorSystem<?> asker, CompletionStage<R> answer) {
+        CompletableFuture<R> told = new CompletableFuture<>();
+        answer.whenComplete((done, failure) -> {
+            if (failure == null) {
+                told.complete(done);
+            } else {
+                told.completeExceptionally(failure);
+            }
+        });
+        Set<CompletableFuture<?>> fresh = ConcurrentHashMap.newKeySet();
+        Set<CompletableFuture<?>> known = open.putIfAbsent(asker, fresh);
+        Set<CompletableFuture<?>> all = Objects.requireNonNullElse(known, fresh);
+        all.add(told);
+        var unused = told.whenComplete((done, failure) -> all.remove(told));
+        if (known == null) {
+            asker.getWhenTerminated().whenComplete((ended, failure) -> {
+                open.remove(asker);
+                all.forEach(vain -> vain.completeExceptionally(new ClusterException(
+                        ErrorCode.TIMEOUT, "this node has lost touch with the cluster meanwhile")));
+            });
+        }
+        return told;
     }
 
     /** Does it after a while. */

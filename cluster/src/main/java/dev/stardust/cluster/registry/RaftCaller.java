@@ -131,7 +131,7 @@ final class RaftCaller {
             if (leftNs <= 0) {
                 answer.completeExceptionally(new RegistryException(
                         what + ": outcome unknown, no majority of the registry's voters answered within " + deadlineMs
-                                + " ms; start the nodes that are down ('stardust node ls' shows them)",
+                                + " ms; start the nodes that are down, or see 'stardust cluster recover' if they are lost",
                         last));
                 return;
             }

@@ -81,6 +81,10 @@ final class ClusterCommand {
         void show(PrintWriter out, Cluster s) {
             out.println("cluster   " + s.uuid() + (Boolean.TRUE.equals(s.tls()) ? ", with TLS" : ""));
             out.println("leader    " + s.leader() + (s.term() == 0 ? "" : "  (term " + s.term() + ")"));
+            if (s.leader().equals(Nodes.NO_LEADER)) {
+                out.println(
+                        "          no majority answers, and the rest is as known last: start the nodes that are down, or see 'stardust cluster recover'");
+            }
             out.println("hosts     " + s.alive() + " alive of " + s.hosts());
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");
             out.println("VMs       " + s.vms());

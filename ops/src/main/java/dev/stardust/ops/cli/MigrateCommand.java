@@ -16,7 +16,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "migrate",
         mixinStandardHelpOptions = true,
-        description = "Moves a running VM to another host while it works.")
+        description =
+                "Moves a running VM to another host while it works. That goes on without this command, until --cancel.")
 final class MigrateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;

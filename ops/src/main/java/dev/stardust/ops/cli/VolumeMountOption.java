@@ -74,7 +74,8 @@ final class VolumeMountOption {
         } else if (part.equals("replicated")) {
             before = volume.put("durability", part);
         } else {
-            throw wrong("behind the path only ro, rw, replicated and size=2GiB may stand", text);
+            throw wrong(
+                    "behind the path only ro, rw, replicated and size=2GiB may stand, with colons between them", text);
         }
         if (before != null) {
             throw wrong("'" + part + "' is one too many", text);

@@ -69,13 +69,14 @@ record Entries(Map<String, String> values, long revision) {
                 cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
-    /** These, with the copies of volumes that a newer one names: old copies would take the place of what was written since. */
-    Entries withCopiesOf(Entries newer) {
-        String prefix = Kind.REPLICAS.key("");
+    /** These, with the VMs and volumes of a newer one, and with its copies alone: old ones would take the place of what was written since. */
+    Entries withVmsOf(Entries newer) {
+        List<Kind<?>> living = List.of(
+                Kind.HOSTS, Kind.DEPLOYMENTS, Kind.VMS, Kind.PLACEMENTS, Kind.ARRIVALS, Kind.VOLUMES, Kind.REPLICAS);
         Map<String, String> all = new TreeMap<>(values);
-        all.keySet().removeIf(key -> key.startsWith(prefix));
+        all.keySet().removeIf(key -> key.startsWith(Kind.REPLICAS.key("")));
         newer.values.forEach((key, value) -> {
-            if (key.startsWith(prefix)) {
+            if (living.stream().anyMatch(kind -> key.startsWith(kind.key("")))) {
                 all.put(key, value);
             }
         });

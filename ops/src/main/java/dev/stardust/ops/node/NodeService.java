@@ -202,7 +202,7 @@ final class NodeService implements AutoCloseable {
                     ErrorCode.CONFLICT,
                     "node " + settings.name() + " belongs to cluster "
                             + seat.identity().cluster()
-                            + " already: it cannot make or join another with this data folder; --node names the node that is to");
+                            + " already: it cannot make or join another with this data folder; for another node give --node");
         }
     }
 

@@ -185,7 +185,7 @@ final class Recoveries implements AutoCloseable {
                 : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
-        Entries entries = request.backup() == null ? newest : Entries.of(source).withCopiesOf(newest);
+        Entries entries = request.backup() == null ? newest : Entries.of(source).withVmsOf(newest);
         if (request.confirmed()) {
             long generation = living.stream()
                     .mapToLong(peer -> peer.standing().generation())

@@ -84,8 +84,10 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
             Sponsor.told(() -> plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
         }
         // This node first: from then on a second try takes the same authority.
-        adopt(null);
-        adopt(authority.secretText());
+        if (keys.credentials() == null) {
+            adopt(null);
+            adopt(authority.secretText());
+        }
         for (Peers.Peer peer : switching) {
             Sponsor.told(() ->
                     plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(authority.secretText(), null)));

@@ -41,6 +41,9 @@ public final class Nodes {
                     "Has the node hand over its chunks and its vote, and end.")
             .asJob();
 
+    /** The leader of a cluster that has none, as far as the asked node knows. */
+    public static final String NO_LEADER = "none";
+
     private Nodes() {}
 
     /** In how many seconds VMs that are still on the host are shut down; missing for never. */

@@ -65,7 +65,11 @@ final class ClusterRoutes {
                     member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
             return new Cluster(
                     member.identity().cluster(),
-                    member.registry().leader().map(picture::hostName).orElse("none"),
+                    member.registry()
+                            .leader()
+                            .filter(known -> !member.isCutOff())
+                            .map(picture::hostName)
+                            .orElse(Nodes.NO_LEADER),
                     member.registry().leaderTerm().orElse(0),
                     picture.hosts().size(),
                     picture.living().size(),
@@ -121,7 +125,8 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE -> view.drained() ? "drained" : "";
+                    case ALIVE ->
+                        member.isCutOff() ? "as known last: no majority answers" : view.drained() ? "drained" : "";
                     case STOPPED -> "its node was stopped; its VMs run on";
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
                 });

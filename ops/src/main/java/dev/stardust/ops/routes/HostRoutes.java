@@ -144,7 +144,11 @@ final class HostRoutes {
                                 "asking about a migration",
                                 told -> new Migrations.GetProgress(last.attempt(), told))
                         .handle((progress, failure) -> "its last migration failed"
-                                + (failure == null && progress.known() ? ": " + progress.detail() : "")))
+                                + (failure == null
+                                                && progress.known()
+                                                && !progress.detail().isEmpty()
+                                        ? ": " + progress.detail()
+                                        : "")))
                 .orElse(CompletableFuture.completedStage(step.why()))
                 .thenApply(why -> new Leaving(
                         step.vm(), step.fate().name().toLowerCase(Locale.ROOT), picture.hostName(step.to()), why))
