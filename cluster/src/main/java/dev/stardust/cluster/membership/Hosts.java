@@ -25,7 +25,7 @@ public final class Hosts {
     private final Supplier<ActorSystem<?>> system;
     private final HostDirectory directory;
     private final Interpreter interpreter;
-    private final Map<ActorSystem<?>, Set<CompletableFuture<?>>> open = new ConcurrentHashMap<>();
+    private final Map<ActorSystem<?>, Set<Runnable>> open = new ConcurrentHashMap<>();
 
     /** Speaks to actors of nodes of an older {@link WireVersion}. */
     @FunctionalInterface
@@ -91,16 +91,17 @@ public final class Hosts {
                 told.completeExceptionally(failure);
             }
         });
-        Set<CompletableFuture<?>> fresh = ConcurrentHashMap.newKeySet();
-        Set<CompletableFuture<?>> known = open.putIfAbsent(asker, fresh);
-        Set<CompletableFuture<?>> all = Objects.requireNonNullElse(known, fresh);
-        all.add(told);
-        var unused = told.whenComplete((done, failure) -> all.remove(told));
+        Set<Runnable> fresh = ConcurrentHashMap.newKeySet();
+        Set<Runnable> known = open.putIfAbsent(asker, fresh);
+        Set<Runnable> all = Objects.requireNonNullElse(known, fresh);
+        Runnable giveUp = () -> told.completeExceptionally(
+                new ClusterException(ErrorCode.TIMEOUT, "this node has lost touch with the cluster meanwhile"));
+        all.add(giveUp);
+        var unused = told.whenComplete((done, failure) -> all.remove(giveUp));
         if (known == null) {
             asker.getWhenTerminated().whenComplete((ended, failure) -> {
                 open.remove(asker);
-                all.forEach(vain -> vain.completeExceptionally(new ClusterException(
-                        ErrorCode.TIMEOUT, "this node has lost touch with the cluster meanwhile")));
+                all.forEach(Runnable::run);
             });
         }
         return told;
