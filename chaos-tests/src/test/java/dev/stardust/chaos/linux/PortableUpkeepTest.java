@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(480)
 class PortableUpkeepTest {
     private static final String VM =
-            "image: busybox, memory: 96MiB, hypervisor: qemu, networks: [], placement: {prefer: {doomed: 'yes'}}, ";
+            "image: busybox, memory: 128MiB, hypervisor: qemu, networks: [], placement: {prefer: {doomed: 'yes'}}, ";
 
     /** Appends numbers, and tells each once it is flushed. */
     private static final String COUNTS =
