@@ -23,7 +23,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -95,21 +97,27 @@ final class ClusterCommand implements Callable<Integer> {
             nodes.form(START_MS);
             ApiClient api = nodes.client(nodes.members().get(0));
             String file = "{name: many, vms: [{name: vm, count: " + vms
-                    + ", memory: 8MiB, hypervisor: kvm, args: rate_mibs=0 disk_read=0 hb_ms=60000 tick_us=1000000}]}";
+                    + ", memory: 16MiB, hypervisor: kvm, args: rate_mibs=0 disk_read=0 hb_ms=60000 tick_us=1000000}]}";
             long beganNs = System.nanoTime();
             JsonNode deployed = Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
             double seconds = (System.nanoTime() - beganNs) / 1e9;
-            long running = deployed.path("vms")
+            Map<String, Long> states = deployed.path("vms")
                     .valueStream()
-                    .filter(vm -> vm.path("state").asText().equals("running"))
-                    .count();
+                    .collect(Collectors.groupingBy(
+                            vm -> (vm.path("state").asText() + " "
+                                            + vm.path("reason").asText())
+                                    .strip(),
+                            TreeMap::new,
+                            Collectors.counting()));
+            if (!states.keySet().equals(Set.of("running"))) {
+                throw new ToolException(ToolException.INTERNAL, "not all VMs run: " + states);
+            }
             return String.format(
                     Locale.ROOT,
-                    "One deploy through three voters on this machine: %,d of %,d test guests on KVM run after %.1f s, %.0f a second.",
-                    running,
+                    "One deploy through three voters on this machine: %,d test guests on KVM run after %.1f s, %.0f a second.",
                     vms,
                     seconds,
-                    running / seconds);
+                    vms / seconds);
         }
     }
 }
