@@ -99,11 +99,11 @@ class PortableUpkeepTest {
                 .ok();
         Member doomed = nodes.member("node-3");
         operator.awaitGuarded("db");
-        operator.awaitGuarded("pet");
         LocalCluster.await("it is born", Operator.LIMIT_MS, () -> operator.of("pet", "ready")
                 .equals("true"));
         operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
         operator.out("snapshot create pet");
+        operator.awaitGuarded("pet");
         LocalCluster.await("it has counted", Operator.LIMIT_MS, () -> flushed(doomed) >= 30);
 
         LocalCluster.killHost(doomed);
