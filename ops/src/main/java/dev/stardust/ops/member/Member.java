@@ -232,7 +232,7 @@ public final class Member implements AutoCloseable {
         network.keep(hypervisors.kvm().usable()); // QEMU has a NAT of its own.
         VmDisks disks = new VmDisks(data, store, ringTier, shared, arrivals, firstReads);
         LazyMemories lazy = opening(new LazyMemories(ringTier, firstReads, workers, settings.lazyFromBytes()));
-        vmHost = new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking);
+        vmHost = opening(new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking));
         saver = new ChunkBaseSaver(data, chunks, vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
         Replicas replicas =

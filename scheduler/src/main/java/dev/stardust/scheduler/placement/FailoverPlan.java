@@ -85,20 +85,18 @@ public final class FailoverPlan {
 
     /** Hosts on which another VM has one of its ports are the last that it goes to. */
     private static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
-        List<PortForward> ports = portsOf(vm).toList();
+        List<PortForward> ports = vm.hostPorts();
         Map<String, Double> taken = new HashMap<>();
         if (!ports.isEmpty()) {
             picture.placements().forEach((name, place) -> picture.find(Kind.VMS, name)
-                    .filter(other -> portsOf(other.spec())
+                    .filter(other -> other.spec().hostPorts().stream()
                             .anyMatch(port -> ports.stream().anyMatch(port::collides)))
                     .ifPresent(other -> taken.put(place.host(), -Demand.BESIDE)));
         }
         return taken;
     }
 
-    private static Stream<PortForward> portsOf(ResolvedSpec vm) {
-        return vm.networks().stream().flatMap(nic -> nic.ports().stream());
-    }
+    
 
     /** Why a VM would wait if its host died now. */
     public static Optional<String> obstacle(Picture picture, String vm, Instant now) {

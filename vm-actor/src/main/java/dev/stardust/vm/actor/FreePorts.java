@@ -23,7 +23,7 @@ final class FreePorts {
 
     /** @throws ClusterException CONFLICT that says who has one of them, if that is a VM of these */
     static void require(ResolvedSpec vm, VmRecords others) throws IOException {
-        for (PortForward port : portsOf(vm)) {
+        for (PortForward port : vm.hostPorts()) {
             String address = Nic.hostAddress(port);
             try (NetworkChannel tried = port.isUdp()
                     ? DatagramChannel.open(StandardProtocolFamily.INET)
@@ -32,7 +32,7 @@ final class FreePorts {
             } catch (BindException e) {
                 String why = others.all().values().stream()
                         .filter(other -> other.state() == VmState.RUNNING)
-                        .filter(other -> portsOf(other.spec()).stream().anyMatch(port::collides))
+                        .filter(other -> other.spec().hostPorts().stream().anyMatch(port::collides))
                         .map(other -> "leads to VM " + other.name() + " already")
                         .findFirst()
                         .orElse("cannot be had at " + address + " (" + e.getMessage() + ")");
@@ -42,7 +42,5 @@ final class FreePorts {
         }
     }
 
-    private static List<PortForward> portsOf(ResolvedSpec vm) {
-        return vm.networks().stream().flatMap(nic -> nic.ports().stream()).toList();
-    }
+    
 }

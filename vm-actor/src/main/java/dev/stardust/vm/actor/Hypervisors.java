@@ -103,4 +103,9 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
             return false;
         }
     }
+
+    /** Whether the code of a VM's guest is translated here. */
+    boolean emulates(ResolvedSpec spec) {
+        return choose(spec) == Hypervisor.QEMU && qemu().accelerator() == Accelerator.TCG;
+    }
 }

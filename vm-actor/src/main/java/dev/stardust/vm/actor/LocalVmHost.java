@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * reach; {@code vms/NAME} what its worker takes and makes: kernel, extent maps, what it wrote to its disks and its serial
  * output; {@code bases/ID.mem} the RAM that clones share; {@code volumes/NAME} the disks that outlive VMs.
  */
-public final class LocalVmHost implements VmHost {
+public final class LocalVmHost implements VmHost, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LocalVmHost.class);
 
     /** A start also waits for files, chunks and other processes. */
@@ -64,6 +64,7 @@ public final class LocalVmHost implements VmHost {
     private final Hypervisors hypervisors;
     private final SavedBoots boots;
     private final Workers workers;
+    private final SpareGuests spares;
 
     /** More starts at a time would only share the host's processors, and all be late together. */
     private final AsyncPermits starts =
@@ -116,6 +117,7 @@ public final class LocalVmHost implements VmHost {
         this.boots = boots;
         this.workers = workers;
         this.blocking = blocking;
+        spares = new SpareGuests(this, workers, disks, blocking);
     }
 
     /** From now on its VMs have rules, and volumes may have copies. */
@@ -196,8 +198,8 @@ public final class LocalVmHost implements VmHost {
                     new StateRefusedException(new IOException(HostSystem.needsLinux("saved memory"))));
         }
         ResolvedSpec spec = record.spec();
-        return restored(record, Beginning.ANY_MEMORY)
-                .exceptionallyCompose(failure -> mayDoWithAllMemory(record.name(), failure)
+        return spareOrRestored(record)
+ .exceptionallyCompose(failure -> mayDoWithAllMemory(record.name(), failure)
                         // What keeps it from arriving is met again, and told.
                         ? bases.arrived(spec)
                                 .exceptionally(late -> null)
@@ -212,6 +214,24 @@ public final class LocalVmHost implements VmHost {
                     return CompletableFuture.failedFuture(
                             spec.isBooted() && !refused ? new StateRefusedException(failure) : failure);
                 });
+    }
+
+    private CompletionStage<RemoteMachine> spareOrRestored(VmRecord record) {
+        ResolvedSpec spec = record.spec();
+        boolean ordinary = spec.isBooted()
+                && hypervisors.emulates(spec)
+                && !spec.strict()
+                && spec.hostPorts().isEmpty()
+                && boots.passes(record.name())
+                && care.permit(record) == null;
+        return (ordinary ? spares.take(record) : CompletableFuture.completedStage(Optional.<RemoteMachine>empty()))
+                .thenCompose(spare -> spare.map(CompletableFuture::completedStage)
+                        .orElseGet(() -> restored(record, Beginning.ANY_MEMORY)));
+    }
+
+    /** A machine that runs from saved memory on, which is all here by then. */
+    CompletionStage<RemoteMachine> restored(VmRecord record) {
+        return restored(record, Beginning.WHOLE_MEMORY);
     }
 
     /** A state is not given up for a page that was late. */
@@ -407,6 +427,7 @@ public final class LocalVmHost implements VmHost {
             forget(vm);
             networks.detach(vm);
             disks.release(vm, folder(vm));
+            spares.gone(vm);
         });
     }
 
@@ -419,6 +440,7 @@ public final class LocalVmHost implements VmHost {
         records.delete(vm);
         lazy.release(folder(vm));
         FileTree.delete(folder(vm));
+        SpareGuests.removeLinks(vms);
         bases.tidy(() -> records.all().values().stream()
                 .map(record -> record.spec().memory())
                 .filter(Objects::nonNull)
@@ -438,10 +460,11 @@ public final class LocalVmHost implements VmHost {
      */
     public void removeLeftovers(Set<String> running) throws IOException {
         disks.volumes().removeLeftovers();
+        SpareGuests.removeLinks(vms);
         Set<String> known = new TreeSet<>(records.names());
         known.addAll(VmRecords.folders(vms));
         for (String vm : known) {
-            if (!records.has(vm) && !running.contains(vm)) {
+            if (!records.has(vm) && !running.contains(vm) && !Files.isSymbolicLink(folder(vm))) {
                 LOG.info("removing what is left of VM {}", vm);
                 forget(vm);
             }
@@ -497,6 +520,12 @@ public final class LocalVmHost implements VmHost {
             throw new IOException("VM " + vm.name() + " was removed or made anew meanwhile");
         }
         return layers;
+    }
+
+    /** Ends its spare guests; VMs run on. */
+    @Override
+    public void close() {
+        spares.close();
     }
 
     HostVolumes volumes() {

@@ -131,6 +131,15 @@ public final class VmDisks {
         }
     }
 
+    /** A VM has got the disks of a machine that was made under another name, in a folder that is its own now. */
+    void takeOver(ResolvedSpec spec, Path folder) throws IOException {
+        resume(spec, folder);
+        for (ResolvedSpec.Disk disk : spec.disks()) {
+            ChunkId root = ChunkId.ofHex(disk.manifest());
+            shared.use(spec.name(), root, ManifestStore.read(root, chunks));
+        }
+    }
+
     /** A VM reads its disks no more. */
     void release(String vm, Path folder) {
         shared.release(vm);

@@ -505,4 +505,14 @@ public record ResolvedSpec(
     private String volumeNames() {
         return extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
     }
+
+    /** The same by another name. */
+    public ResolvedSpec named(String other) {
+        return starting(other, disks, networks, base, memory, state, itself);
+    }
+
+    /** The ports of the host that lead to it. */
+    public List<PortForward> hostPorts() {
+        return networks.stream().flatMap(nic -> nic.ports().stream()).toList();
+    }
 }

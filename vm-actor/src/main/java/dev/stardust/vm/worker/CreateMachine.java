@@ -67,6 +67,11 @@ public record CreateMachine(
         this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, null, tag);
     }
 
+    /** The same, with the same files, of another VM. */
+    CreateMachine named(String other, long otherEpoch) {
+        return new CreateMachine(other, otherEpoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag);
+    }
+
     static String checkedTag(String tag) {
         require(tag == null || tag.length() <= MAX_TAG_LENGTH, "tag: at most " + MAX_TAG_LENGTH + " characters");
         return tag == null ? "" : tag;

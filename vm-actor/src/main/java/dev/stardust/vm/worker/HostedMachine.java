@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 
 /** A machine in its worker, as operations see it. Safe for use by several threads. */
 public final class HostedMachine {
-    private final CreateMachine spec;
+    private volatile CreateMachine spec;
     private final BuiltMachine built;
     private volatile Placement placement;
     private final List<Supplier<CompletionStage<Void>>> beforeDestroy = new ArrayList<>();
@@ -71,6 +71,12 @@ public final class HostedMachine {
 
     void place(Placement next) {
         placement = next;
+    }
+
+    /** It is another VM's from now on. */
+    void become(CreateMachine next) {
+        spec = next;
+        placement = new Placement(next.epoch(), next.tag());
     }
 
     CompletionStage<MachineInfo> info() {

@@ -61,6 +61,7 @@ final class MachineOps implements AutoCloseable {
                 entry(Protocol.POWER_BUTTON, body -> empty(machine(body).pressPowerButton())),
                 entry(Protocol.DEVICES, this::devices),
                 entry(Protocol.SET_TAG, this::setTag),
+entry(Protocol.RENAME, this::rename),
                 entry(Protocol.DESTROY, this::destroy)));
         DeviceKinds.ALL.stream()
                 .filter(kind -> kind.order() != null)
@@ -235,6 +236,13 @@ final class MachineOps implements AutoCloseable {
             throw new WorkerException(WorkerException.Code.BAD_REQUEST, "setTag: an epoch never goes back");
         }
         table.place(machine, new HostedMachine.Placement(request.newEpoch(), CreateMachine.checkedTag(request.tag())));
+        return empty(CompletableFuture.completedFuture(null));
+    }
+
+    private CompletionStage<JsonNode> rename(JsonNode body) {
+        Protocol.Rename request = fromTree(body, Protocol.Rename.class);
+        HostedMachine machine = table.get(request.vm(), request.epoch());
+        table.rename(machine, machine.spec().named(request.newVm(), request.newEpoch()));
         return empty(CompletableFuture.completedFuture(null));
     }
 

@@ -83,6 +83,14 @@ final class MachineTable {
         }
     }
 
+    synchronized void rename(HostedMachine machine, CreateMachine next) {
+        reserve(next.vm());
+        giveUp(next.vm());
+        remove(machine);
+        machine.become(next);
+        add(machine);
+    }
+
     /** Throws {@code NO_SUCH_VM}. */
     synchronized HostedMachine get(String vm) {
         HostedMachine machine = machines.get(vm);

@@ -28,6 +28,7 @@ final class Protocol {
     static final String POWER_BUTTON = "powerButton";
     static final String DEVICES = "devices";
     static final String SET_TAG = "setTag";
+    static final String RENAME = "rename";
     static final String DESTROY = "destroy";
     static final String SHUTDOWN = "shutdown";
     static final String FENCE = "fence";
@@ -68,6 +69,9 @@ final class Protocol {
 
     /** Body of {@code setTag}; {@code newEpoch} may equal {@code epoch}. */
     record SetTag(String vm, long epoch, long newEpoch, String tag) {}
+
+    /** Body of {@code rename}. */
+    record Rename(String vm, long epoch, String newVm, long newEpoch) {}
 
     /** Reply to {@code status}. */
     record Status(MachineStatus.Phase phase, String reason, long uptimeMs, long exits) {

@@ -48,50 +48,12 @@ public final class Workers implements AutoCloseable {
     private final WorkersListener listener;
     private final WorkerLauncher launcher;
     private final SecureRandom random = new SecureRandom();
-    private final Map<String, Slot> slots = new HashMap<>();
+    private final Map<String, WorkerSlot> slots = new HashMap<>();
     private final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
     private final WorkersLoop loop = new WorkersLoop();
     private final WorkerFence fence = new WorkerFence();
     private final String build;
     private boolean closing;
-
-    /** What this class keeps about a worker. {@code unwanted} are VMs whose creation was reported as failed. */
-    private static final class Slot {
-        final boolean strict;
-        final boolean qemu;
-        final boolean fenced;
-        final CompletableFuture<Void> ready = new CompletableFuture<>();
-        final CompletableFuture<Void> gone = new CompletableFuture<>();
-        final Map<String, MachineInfo> machines = new HashMap<>();
-        final Set<String> unwanted = new HashSet<>();
-        WorkerHandle handle;
-        int creating;
-        boolean ending;
-
-        /** Whether an earlier node process started it. */
-        boolean found;
-
-        /** Whether that was another build: the worker keeps the machines that it has, and gets no more. */
-        boolean retired;
-
-        /** What a strict one is ready for that has no VM yet, else null. */
-        WorkerUse spareFor;
-
-        /** Whether its threads may be waiting for pages, and whether it was killed since they did. */
-        boolean mayHang;
-
-        boolean killed;
-
-        Slot(String worker) {
-            strict = WorkerUse.isStrict(worker);
-            qemu = WorkerUse.isOfQemu(worker);
-            fenced = WorkerUse.isFenced(worker);
-        }
-
-        int load() {
-            return machines.size() + creating;
-        }
-    }
 
     private Workers(WorkerSettings settings, WorkersListener listener, WorkerLauncher launcher) {
         this.settings = settings;
@@ -164,7 +126,7 @@ public final class Workers implements AutoCloseable {
             WorkerUse use = permit == null
                     ? WorkerUse.of(spec, strict)
                     : WorkerUse.of(spec, strict).behindFence();
-            Slot slot = strict ? slotOfItsOwn(use) : slotWithRoom(use);
+            WorkerSlot slot = strict ? slotOfItsOwn(use) : slotWithRoom(use);
             slot.creating++;
             if (!strict && !hasRoom(slot)) {
                 keepSpare(use);
@@ -178,7 +140,27 @@ public final class Workers implements AutoCloseable {
                             .thenComposeAsync(ready -> fence.arm(slot.handle), loop)
                             .thenCompose(armed -> permit.get());
             return allowed.thenCompose(ready -> slot.handle.request(op, spec))
-                    .handleAsync((reply, failure) -> created(slot, spec, failure), loop);
+                    .handleAsync((reply, failure) -> created(slot, new MachineInfo(spec.vm(), spec.epoch(), spec.tag(), Phase.CREATED, ""), failure), loop);
+        });
+    }
+
+    /** Makes a machine that stands still that of another VM; its files keep their paths. The one that is given is of no use afterwards. */
+    public CompletionStage<RemoteMachine> rename(RemoteMachine machine, String vm, long epoch) {
+        return call(() -> {
+            WorkerSlot slot = slots.get(machine.workerId());
+            if (slot == null || machines.containsKey(vm)) {
+                throw new WorkerException(WorkerException.Code.CONFLICT, machine.name() + " cannot become VM " + vm);
+            }
+            slot.creating++;
+            return slot.handle
+                    .request(Protocol.RENAME, new Protocol.Rename(machine.name(), machine.epoch(), vm, epoch))
+                    .handleAsync((reply, failure) -> {
+                        if (failure == null) {
+                            machines.remove(machine.name());
+                            slot.machines.remove(machine.name());
+                        }
+                        return created(slot, new MachineInfo(vm, epoch, "", Phase.PAUSED, ""), failure);
+                    }, loop);
         });
     }
 
@@ -242,7 +224,7 @@ public final class Workers implements AutoCloseable {
      */
     public void mayHang(String vm, String why) {
         loop.execute(() -> machine(vm).ifPresent(machine -> {
-            Slot slot = slots.get(machine.workerId());
+            WorkerSlot slot = slots.get(machine.workerId());
             slot.mayHang = slot.strict && !why.isEmpty();
             if (slot.machines.get(vm).phase() == Phase.RUNNING) {
                 listener.machineChanged(new MachineInfo(vm, machine.epoch(), machine.tag(), Phase.RUNNING, why));
@@ -253,7 +235,7 @@ public final class Workers implements AutoCloseable {
     /** A machine's worker was asked to destroy it; one that hangs is killed instead. */
     CompletionStage<Void> destroying(RemoteMachine machine, CompletableFuture<Void> asked) {
         return call(() -> {
-                    Slot slot = slots.get(machine.workerId());
+                    WorkerSlot slot = slots.get(machine.workerId());
                     if (slot == null || !slot.strict) {
                         return asked;
                     }
@@ -263,7 +245,7 @@ public final class Workers implements AutoCloseable {
                 .thenCompose(done -> destroyed(machine));
     }
 
-    private void killIfItHangs(Slot slot, CompletableFuture<Void> asked) {
+    private void killIfItHangs(WorkerSlot slot, CompletableFuture<Void> asked) {
         loop.later(HANG_LOOK, () -> {
             if (!asked.isDone() && slot.mayHang) {
                 slot.ending = true;
@@ -277,7 +259,7 @@ public final class Workers implements AutoCloseable {
 
     private CompletionStage<Void> destroyed(RemoteMachine machine) {
         return call(() -> {
-            Slot slot = slots.get(machine.workerId());
+            WorkerSlot slot = slots.get(machine.workerId());
             if (slot != null && machines.remove(machine.name(), machine)) {
                 slot.machines.remove(machine.name());
                 endIfIdle(slot);
@@ -318,7 +300,7 @@ public final class Workers implements AutoCloseable {
             bury(folder, "the worker process died", false);
             return CompletableFuture.completedFuture(null);
         }
-        Slot slot = add(folder, new WorkerChild(process.orElseThrow(), null));
+        WorkerSlot slot = add(folder, new WorkerChild(process.orElseThrow(), null));
         slot.found = true;
         try {
             // Known before the worker answers, so that none is started a second time if it never does.
@@ -333,8 +315,8 @@ public final class Workers implements AutoCloseable {
                 .thenApply(done -> null);
     }
 
-    private Slot add(Path folder, RunningWorker worker) {
-        Slot slot = new Slot(folder.getFileName().toString());
+    private WorkerSlot add(Path folder, RunningWorker worker) {
+        WorkerSlot slot = new WorkerSlot(folder.getFileName().toString());
         slot.handle = new WorkerHandle(folder, settings, loop, new Watch(slot), worker);
         slots.put(slot.handle.id(), slot);
         slot.handle.connect();
@@ -342,9 +324,9 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Whoever starts one VM from saved memory in a strict worker will start more: one is kept ready for a while. */
-    private Slot slotOfItsOwn(WorkerUse use) {
+    private WorkerSlot slotOfItsOwn(WorkerUse use) {
         if (use.takesSpare()) {
-            Slot spare = spareFor(use).orElse(null);
+            WorkerSlot spare = spareFor(use).orElse(null);
             if (spare != null) {
                 spare.spareFor = null;
                 if (!Files.exists(SpareFolder.of(spare.handle.folder()))
@@ -357,7 +339,7 @@ public final class Workers implements AutoCloseable {
         return spawn(use);
     }
 
-    private Optional<Slot> spareFor(WorkerUse use) {
+    private Optional<WorkerSlot> spareFor(WorkerUse use) {
         return slots.values().stream()
                 .filter(slot -> slot.spareFor != null && !slot.ending && slot.spareFor.isLike(use))
                 .findAny();
@@ -365,16 +347,16 @@ public final class Workers implements AutoCloseable {
 
     private void spawnSpare(WorkerUse like) {
         if (!closing && spareFor(like).isEmpty()) {
-            Slot slot = spawn(new WorkerUse(like.only(), like.qemu(), true));
+            WorkerSlot slot = spawn(new WorkerUse(like.only(), like.qemu(), true));
             slot.spareFor = like;
             loop.later(SPARE_LIFE, () -> endIfIdle(slot));
         }
     }
 
-    private Slot slotWithRoom(WorkerUse use) {
+    private WorkerSlot slotWithRoom(WorkerUse use) {
         return slots.values().stream()
                 .filter(slot -> slot.qemu == use.qemu() && slot.fenced == use.fenced() && hasRoom(slot))
-                .max(Comparator.comparingInt(Slot::load))
+                .max(Comparator.comparingInt(WorkerSlot::load))
                 .orElseGet(() -> spawn(use));
     }
 
@@ -391,7 +373,7 @@ public final class Workers implements AutoCloseable {
         }
     }
 
-    private void expectReady(Slot slot, Runnable otherwise) {
+    private void expectReady(WorkerSlot slot, Runnable otherwise) {
         loop.later(settings.startTimeout(), () -> {
             if (slot.ready.completeExceptionally(new WorkerException(
                     WorkerException.Code.TIMEOUT,
@@ -403,7 +385,7 @@ public final class Workers implements AutoCloseable {
         });
     }
 
-    private boolean hasRoom(Slot slot) {
+    private boolean hasRoom(WorkerSlot slot) {
         return !slot.strict
                 && !slot.ending
                 && !slot.retired
@@ -411,13 +393,13 @@ public final class Workers implements AutoCloseable {
                 && slot.load() < (slot.qemu ? settings.maxQemus() : settings.maxMachines());
     }
 
-    private Slot spawn(WorkerUse use) {
+    private WorkerSlot spawn(WorkerUse use) {
         byte[] id = new byte[4];
         random.nextBytes(id);
         Path folder =
                 settings.workersDir().resolve(use.prefix() + HexFormat.of().formatHex(id));
         try {
-            Slot slot = add(folder, launcher.start(settings, folder, use));
+            WorkerSlot slot = add(folder, launcher.start(settings, folder, use));
             expectReady(slot, () -> {
                 slot.ending = true;
                 slot.handle.process().kill();
@@ -428,21 +410,21 @@ public final class Workers implements AutoCloseable {
         }
     }
 
-    private RemoteMachine created(Slot slot, CreateMachine spec, Throwable failure) {
+    private RemoteMachine created(WorkerSlot slot, MachineInfo made, Throwable failure) {
         slot.creating--;
         if (failure != null) {
             WorkerException cause = WorkerException.of(failure);
             if (cause.code() == WorkerException.Code.TIMEOUT || cause.code() == WorkerException.Code.LOST) {
                 // It may be there all the same, and nobody would ever use it.
-                destroyUnwanted(slot, spec.vm(), spec.epoch());
+                destroyUnwanted(slot, made.vm(), made.epoch());
             }
             endIfIdle(slot);
             throw cause;
         }
-        return know(slot, new MachineInfo(spec.vm(), spec.epoch(), spec.tag(), Phase.CREATED, ""));
+        return know(slot, made);
     }
 
-    private RemoteMachine know(Slot slot, MachineInfo info) {
+    private RemoteMachine know(WorkerSlot slot, MachineInfo info) {
         slot.machines.putIfAbsent(info.vm(), info);
         slot.unwanted.remove(info.vm());
         RemoteMachine machine = machines.computeIfAbsent(
@@ -452,7 +434,7 @@ public final class Workers implements AutoCloseable {
     }
 
     /** An empty shared worker is kept only if there would be no other of its kind with room. */
-    private void endIfIdle(Slot slot) {
+    private void endIfIdle(WorkerSlot slot) {
         if (slot.load() == 0
                 && !slot.ending
                 && slot.ready.isDone()
@@ -467,12 +449,12 @@ public final class Workers implements AutoCloseable {
         }
     }
 
-    private void destroyUnwanted(Slot slot, String vm, long epoch) {
+    private void destroyUnwanted(WorkerSlot slot, String vm, long epoch) {
         slot.unwanted.add(vm);
         WorkersLoop.unattended(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
     }
 
-    private CompletableFuture<Void> end(Slot slot, boolean force) {
+    private CompletableFuture<Void> end(WorkerSlot slot, boolean force) {
         if (slot.ending) {
             return slot.gone;
         }
@@ -488,7 +470,7 @@ public final class Workers implements AutoCloseable {
         return slot.gone;
     }
 
-    private static void afterShutdown(Slot slot, boolean force, Throwable failure) {
+    private static void afterShutdown(WorkerSlot slot, boolean force, Throwable failure) {
         if (failure == null) {
             return;
         }
@@ -516,9 +498,9 @@ public final class Workers implements AutoCloseable {
 
     /** What happens to one worker. */
     private final class Watch implements WorkerHandle.Observer {
-        private final Slot slot;
+        private final WorkerSlot slot;
 
-        Watch(Slot slot) {
+        Watch(WorkerSlot slot) {
             this.slot = slot;
         }
 

@@ -1,0 +1,41 @@
+package dev.stardust.vm.actor;
+
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.GuestCommand;
+import java.time.Instant;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.UUID;
+/** Has a guest go through what a start asks of it, so that an emulator has translated all that. */
+final class DryRun {
+    private static final long LIMIT_S = 20;
+    private static final int SEED_BYTES = 64;
+
+    /** Does nothing, but takes the way of any program from the disk. An image may lack it. */
+    private static final GuestCommand NOTHING = GuestCommand.of("/bin/sh", "-c", ":");
+
+    private DryRun() {}
+
+    /** Completes when that is over in the guest of that folder, and its agent is free again. */
+    static CompletionStage<?> in(Path folder, String name, Executor threads) {
+        byte[] seed = new byte[SEED_BYTES];
+        new SecureRandom().nextBytes(seed);
+        return AgentSocket.connect(folder, name, threads)
+                .thenCompose(agent -> agent.newIdentity(UUID.randomUUID().toString().replace("-", ""), name, seed)
+                        .thenCompose(named -> agent.setTime(Instant.now()))
+                        .thenCompose(set -> command(agent))
+                        .toCompletableFuture()
+                        .orTimeout(LIMIT_S, TimeUnit.SECONDS)
+                        .whenComplete((done, failure) -> agent.close()));
+    }
+
+    private static CompletionStage<?> command(GuestAgent agent) {
+        IgnoredOutput drain = new IgnoredOutput();
+        return agent.start(NOTHING, drain)
+                .thenCompose(execution -> drain.of(execution).exit())
+                .exceptionallyCompose(failure -> agent.ping().thenApply(answers -> null));
+    }
+}
