@@ -92,6 +92,63 @@ class UpkeepTest {
     }
 
     @Test
+    void onlyPagesThatTheTargetLacksAreSentAndABusyGuestIsSlowed() throws Exception {
+        operator.out("cluster set cpu-baseline x86-64-v2");
+        String filled = ", placement: {prefer: {rack: node-1}}, args: fill_mib=16 random_pct=100 hb_ms=100 disk_read=0";
+        operator.with(
+                        "deploy",
+                        file(
+                                "moves",
+                                "",
+                                "name: there" + filled + " rate_mibs=0",
+                                "name: like" + filled + " rate_mibs=0",
+                                "name: apart, isolation: strict" + filled + " rate_mibs=0"))
+                .ok();
+        operator.out("cluster set cpu-baseline host");
+        assertEquals(
+                "X86_64_V2", cluster.api().get("/vms/there").findPath("cpu").asText());
+        List.of("there", "like", "apart").forEach(vm -> works(vm, "node-1"));
+
+        long unknown = sent("there", "node-2");
+        assertTrue(unknown > 16 << 20, "sent " + unknown);
+        assertTrue(sent("there", "node-1") < unknown / 10, "its own older copy");
+        assertTrue(sent("like", "node-2") < unknown / 10, "another VM's equal pages");
+        assertTrue(sent("apart", "node-2") > 16 << 20, "a strict VM gets nothing of others");
+        operator.out("deployment rm --force moves");
+
+        operator.with(
+                        "deploy",
+                        file(
+                                "busy",
+                                "",
+                                "name: busy, placement: {prefer: {rack: node-1}}, args: ws_mib=2 rate_mibs=8 random_pct=100 tick_us=1000 hb_ms=100 disk_read=0"))
+                .ok();
+        works("busy", "node-1");
+        String told = operator.out("migrate busy --to node-2 --bandwidth 4MiB/s --max-downtime 300ms");
+        assertTrue(told.contains("its guest slowed by"), told);
+        works("busy", "node-2");
+        operator.out("deployment rm --force busy");
+    }
+
+    private static long sent(String vm, String to) throws Exception {
+        List<String> lines =
+                operator.out("migrate " + vm + " -o json --to " + to).lines().toList();
+        works(vm, to);
+        return Long.parseLong(String.join("", lines).replaceFirst(".*\"bytes\" ?: ?([0-9]+).*", "$1"));
+    }
+
+    /** Its guest goes on there, and finds its memory as it left it. */
+    private static void works(String vm, String host) {
+        Path log = cluster.nodes().member(host).serialLog(vm);
+        long before = GuestLog.read(log).last().map(GuestLog.Heartbeat::n).orElse(0L);
+        LocalCluster.await(vm + " works on " + host, 60_000, () -> GuestLog.read(log)
+                .last()
+                .filter(beat -> beat.n() > before + 1)
+                .isPresent());
+        assertEquals(0, GuestLog.read(log).last().orElseThrow().errors());
+    }
+
+    @Test
     void aFrozenHostsVmIsKilledBeforeAnotherStartsItAndItsOthersLiveOn() throws Exception {
         String there = ", image: small, placement: {prefer: {rack: node-3}}, args: ";
         operator.with(

@@ -41,12 +41,12 @@ record LargeStates(LocalCluster cluster, Consumer<String> type) {
             }
         }
         if (GuestRunner.kvm().usable()) {
-            start("small", "32MiB", "fill_mib=8 ws_mib=4 rate_mibs=0 tick_us=1000000");
+            start("small", "32MiB", "fill_mib=8 ws_mib=4 rate_mibs=0 check_s=1000000 tick_us=1000000");
             String all =
                     IntStream.rangeClosed(1, 100).mapToObj(n -> " many-" + n).collect(Collectors.joining());
             for (int round = 0; round <= rounds; round++) {
                 took.time(
-                        "`clone --count 100` of a running one of 32 MiB; goal 3,000",
+                        "`clone --count 100` of a running, idle one of 32 MiB; goal 3,000",
                         () -> type.accept("clone small --name many --count 100"));
                 type.accept("rm --force" + all);
             }

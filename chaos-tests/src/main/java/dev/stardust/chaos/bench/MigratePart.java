@@ -150,8 +150,18 @@ final class MigratePart implements Callable<Integer> {
         cluster.form(image);
         System.out.println("Saving the base that clones start from");
         cluster.saveBase();
-        all.put(new StardustContender(cluster, "Stardust, plain", false, folder.resolve("plain")), rounds);
-        all.put(new StardustContender(cluster, "Stardust, clone", true, folder.resolve("clone")), rounds);
+        all.put(
+                new StardustContender(
+                        cluster, "Stardust, plain", StardustContender.Known.NOTHING, folder.resolve("plain")),
+                rounds);
+        all.put(
+                new StardustContender(
+                        cluster, "Stardust, clone", StardustContender.Known.BASE, folder.resolve("clone")),
+                rounds);
+        all.put(
+                new StardustContender(
+                        cluster, "Stardust, way back", StardustContender.Known.OLDER_COPY, folder.resolve("back")),
+                rounds);
     }
 
     private void addQemu(Map<Contender, Integer> all, Network network, Path folder, Path image) throws IOException {

@@ -4,22 +4,33 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 
-/** Our own migration of a plain VM, or of a clone of a base that both hosts hold. */
+/** Our own migration. */
 final class StardustContender implements Contender {
     private static final int READY_TIMEOUT_MS = 120_000;
     private static final int PAGE = 4096;
 
+    /** What the target has of the guest's memory. */
+    enum Known {
+        NOTHING,
+        /** The base that it is a clone of. */
+        BASE,
+        /** What it left there when it moved away. */
+        OLDER_COPY
+    }
+
     private final StardustCluster cluster;
     private final String name;
-    private final boolean clone;
+    private final Known known;
     private final Path kept;
     private int at;
     private int starts;
@@ -31,10 +42,10 @@ final class StardustContender implements Contender {
      *
      * @param folder where a link keeps the serial output of a host that the guest has left
      */
-    StardustContender(StardustCluster cluster, String name, boolean clone, Path folder) throws IOException {
+    StardustContender(StardustCluster cluster, String name, Known known, Path folder) throws IOException {
         this.cluster = cluster;
         this.name = name;
-        this.clone = clone;
+        this.known = known;
         this.kept = Files.createDirectories(folder).resolve("left.log");
     }
 
@@ -44,13 +55,16 @@ final class StardustContender implements Contender {
     }
 
     @Override
-    public void start() {
+    public void start() throws IOException {
         at = 0;
         history = new SerialHistory();
         starts++;
-        vm = (clone ? "clone-" : "plain-") + starts;
-        cluster.run(vm, at, clone ? null : (long) starts);
+        vm = known.name().toLowerCase(Locale.ROOT).replace('_', '-') + "-" + starts;
+        cluster.run(vm, at, known == Known.BASE ? null : (long) starts);
         LocalCluster.await(vm + " works", READY_TIMEOUT_MS, () -> log().last().isPresent());
+        if (known == Known.OLDER_COPY) {
+            move();
+        }
     }
 
     @Override
@@ -77,6 +91,9 @@ final class StardustContender implements Contender {
 
     @Override
     public Moved move() throws IOException {
+        if (known != Known.OLDER_COPY) {
+            FileTree.delete(cluster.member(1 - at).data().resolve("left"));
+        }
         // A second name for the source's file, since the source deletes its own.
         Files.deleteIfExists(kept);
         Files.createLink(kept, serial());

@@ -8,12 +8,16 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.ProcessTable;
 import dev.stardust.vm.spec.FastBoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -27,6 +31,12 @@ import picocli.CommandLine.Option;
                 "Snapshots beside QEMU's and libvirt's; starts from memory, copies and bundles beside their goals.")
 final class StateCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
+
+    /** Between two goals, so that none pays for what the one before has left to do. */
+    private static final long REST_MS = 2_000;
+
+    private static final String AT_ONCE = "the same again at once";
+    private static final String OF_QEMU = "processor time of its QEMU alone until then";
 
     enum Part {
         SAVES,
@@ -71,7 +81,7 @@ final class StateCommand implements Callable<Integer> {
                 type.accept("image build busybox");
             }
             if (parts.contains(Part.STARTS)) {
-                report.add(starts(type, folder.resolve("first.smolmachine")));
+                report.add(starts(type, node, folder.resolve("first.smolmachine")));
             }
             if (parts.contains(Part.BOOTS)) {
                 report.add(boots(type, folder.resolve("boot.yaml")));
@@ -87,13 +97,15 @@ final class StateCommand implements Callable<Integer> {
     /** Commands that are typed one after the other, and how long they should take. */
     private record Goal(String what, String ms, List<String> commands) {}
 
-    private ReportTable starts(Consumer<String> type, Path bundle) {
+    private ReportTable starts(Consumer<String> type, LocalCluster.Member node, Path bundle) {
         boolean kvm = GuestRunner.kvm().linux();
         String answer = "exec next true";
+        Goal passing = new Goal("`run --rm busybox true`", kvm ? "100" : "500", List.of("run --rm busybox true"));
+        Goal branch = new Goal("`clone`, then `exec`", "250", List.of("clone first --name next", answer));
         List<Goal> goals = List.of(
                 new Goal("`ps`: what any command takes", "", List.of("ps")),
-                new Goal("`run --rm busybox true`", kvm ? "100" : "500", List.of("run --rm busybox true")),
-                new Goal("`clone`, then `exec`", "250", List.of("clone first --name next", answer)),
+                passing,
+                branch,
                 new Goal("`run --from SNAPSHOT`, then `exec`", "", List.of("run --name next --from first-1", answer)),
                 new Goal(
                         "`run FILE`, then `exec`",
@@ -108,14 +120,22 @@ final class StateCommand implements Callable<Integer> {
         Timings took = new Timings();
         for (int round = 0; round <= rounds; round++) {
             for (Goal goal : goals) {
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(REST_MS));
                 took.time(goal.what(), () -> goal.commands().forEach(type));
+                if (goal.equals(passing)) {
+                    took.time(AT_ONCE, () -> goal.commands().forEach(type));
+                } else if (goal.equals(branch)) {
+                    ProcessTable.inFolder("qemu-system", node.vmFolder("next"))
+                            .forEach(pid -> took.add(OF_QEMU, ProcessTable.cpuMs(pid)));
+                }
                 type.accept("rm --force next");
             }
         }
         type.accept("rm --force first");
         ReportTable table = new ReportTable(
                 "Linux of 256 MiB, " + (kvm ? "on KVM" : "emulated") + "; whole commands", "ms", "goal");
-        goals.forEach(goal -> table.row(goal.what(), took.cell(goal.what()), goal.ms()));
+        Map<String, String> goalMs = goals.stream().collect(Collectors.toMap(Goal::what, Goal::ms));
+        took.names().forEach(what -> table.row(what, took.cell(what), goalMs.getOrDefault(what, "")));
         return table;
     }
 

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.report.GuestRunner;
@@ -150,7 +149,9 @@ class LazyStartTest {
     @MethodSource("hypervisors")
     @Tag("soak")
     void aGuestThatWaitsIsTakenBackWithABadFileAndOutlivesItsNode(String hypervisor) throws Exception {
-        assumeTrue(ArrivingRam.isPossible(), "this host has no /dev/userfaultfd");
+        assertTrue(
+                ArrivingRam.isPossible(),
+                "this test needs /dev/userfaultfd: Linux 6.1, and root or the right to open it");
         pair.cli()
                 .run(
                         "run",

@@ -7,10 +7,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
@@ -168,6 +172,44 @@ class PortableRunTest {
                                 .findValuesAsText("name")
                                 .contains("passing"));
         pair.cli().run("image", "rm", "box").ok();
+    }
+
+    @Test
+    void theNextVmThatPassesGetsAGuestThatWaitedAndIsAsAnyOther() throws Exception {
+        String here = "--host=" + pair.first().name();
+        Path vms = pair.first().vmFolder("handed").getParent();
+        Set<String> ids = new HashSet<>();
+        // Only a VM that was spared its boot calls for one, and this may be the image's first.
+        for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
+            assertTrue(run < 10, "no guest waits");
+            assertTrue(ids.add(
+                    pair.run("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id || hostname")
+                            .ok()
+                            .out()));
+        }
+        pair.run("-d", "--rm", "--name=handed", here, "busybox", "sleep", "1000")
+                .ok();
+        assertEquals(1, spares(vms, Files::isSymbolicLink).size());
+        assertTrue(pair.qemu("handed").info().commandLine().orElseThrow().contains("-name spare-"));
+        assertTrue(ids.add(pair.shell("handed", "cat /etc/machine-id")));
+        assertEquals(
+                "handed\n",
+                pair.shell("handed", "hostname; grep spare /etc/hosts; ls /used 2>/dev/null; echo kept >/mine"));
+
+        pair.cli().run("snapshot", "create", "handed").ok();
+        pair.cli().run("migrate", "handed", "--to", pair.second().name()).ok();
+        assertEquals("kept\n", pair.shell("handed", "sync; echo 3 >/proc/sys/vm/drop_caches; cat /mine"));
+        assertEquals(List.of(), spares(vms, Files::isSymbolicLink));
+        pair.remove("handed");
+        pair.cli().run("snapshot", "rm", "handed-1").ok();
+    }
+
+    private static List<Path> spares(Path vms, Predicate<Path> kind) throws IOException {
+        try (Stream<Path> all = Files.list(vms)) {
+            return all.filter(file -> file.getFileName().toString().startsWith("spare-"))
+                    .filter(kind)
+                    .toList();
+        }
     }
 
     @Test

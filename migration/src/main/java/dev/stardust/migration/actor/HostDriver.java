@@ -26,6 +26,7 @@ import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -47,6 +48,7 @@ public final class HostDriver implements WorkerDriver {
     private final String endpoint;
     private boolean seals;
     private Optional<MovingVolumes> volumes = Optional.empty();
+    private Optional<PageOffers> offers = Optional.empty();
     private final VmHost vmHost;
     private final Workers workers;
     private final ActorRef<HostActor.Command> host;
@@ -94,6 +96,12 @@ public final class HostDriver implements WorkerDriver {
         return this;
     }
 
+    /** Has pages named that the target holds, and memory kept for the way back; said before it is used. */
+    public HostDriver sparing(PageOffers pages) {
+        offers = Optional.of(pages);
+        return this;
+    }
+
     private CompletionStage<?> withVolumes(Function<MovingVolumes, CompletionStage<?>> work) {
         return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null));
     }
@@ -109,7 +117,7 @@ public final class HostDriver implements WorkerDriver {
             }
             if (command instanceof WorkerCommand.Round c) {
                 return machine(c.attempt())
-                        .request(MigrationOps.SEND_ROUND, new MigrationOps.Round(c.round()), LONG)
+                        .request(MigrationOps.SEND_ROUND, new MigrationOps.Round(c.round(), c.slowing()), LONG)
                         .thenApply(HostDriver::round);
             }
             if (command instanceof WorkerCommand.PauseAndFinal c) {
@@ -121,7 +129,8 @@ public final class HostDriver implements WorkerDriver {
                 return resumeSource(c);
             }
             if (command instanceof WorkerCommand.DiscardSource c) {
-                return discard(c.attempt(), new VmEvent.OutgoingDone());
+                return keepForTheWayBack(c.attempt())
+                        .thenCompose(kept -> discard(c.attempt(), new VmEvent.OutgoingDone()));
             }
             if (command instanceof WorkerCommand.PrepareIncoming c) {
                 return prepareIncoming(c);
@@ -192,6 +201,8 @@ public final class HostDriver implements WorkerDriver {
                         MigrationOps.SEND_START,
                         new MigrationOps.SendStart(aeronFolder.toString(), command.session()),
                         QUICK))
+                .thenCompose(started -> offers.map(pages -> pages.send(machine, command.session()))
+                        .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
@@ -235,13 +246,27 @@ public final class HostDriver implements WorkerDriver {
                 })
                 .thenCompose(saved -> withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
-                .thenCompose(machine -> takeIn(record, machine)
-                        .thenCompose(in -> machine.request(
-                                MigrationOps.RECEIVE_START,
-                                new MigrationOps.ReceiveStart(aeronFolder.toString(), endpoint, seals),
-                                QUICK)))
-                .thenApply(
-                        reply -> new WorkerResult.Session(reply.path("session").asText()));
+                .thenCompose(machine -> takeIn(record, machine).thenCompose(in -> offers.map(
+                                pages -> pages.receive(record.spec(), known -> receive(machine, known)))
+                        .orElseGet(() -> receive(machine, List.of()))))
+                .thenApply(WorkerResult.Session::new);
+    }
+
+    private CompletionStage<String> receive(RemoteMachine machine, List<String> known) {
+        return machine.request(
+                        MigrationOps.RECEIVE_START,
+                        new MigrationOps.ReceiveStart(aeronFolder.toString(), endpoint, seals, known),
+                        QUICK)
+                .thenApply(reply -> reply.path("session").asText());
+    }
+
+    private CompletionStage<?> keepForTheWayBack(Attempt attempt) {
+        Optional<RemoteMachine> machine =
+                workers.machine(attempt.vm()).filter(found -> belongsTo(found.tag(), attempt));
+        return lookup(attempt.vm())
+                .thenCompose(record -> offers.isEmpty() || machine.isEmpty() || record.isEmpty()
+                        ? CompletableFuture.completedStage(null)
+                        : offers.get().left().keep(record.get().spec(), machine.get()));
     }
 
     /** Written down first: once a guest may have run here nobody takes its VM back. Unsynced: docs/decisions.md. */

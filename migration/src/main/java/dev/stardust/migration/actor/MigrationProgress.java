@@ -16,6 +16,7 @@ import java.util.List;
  * @param totalMs since it began, until it ended
  * @param pausedUs how long the guest stood still, as the source's host saw it; 0 while it was not paused
  * @param estimateMs how long it would stand still after the last round
+ * @param slowedPercent by how much its guest is slowed, or was in the end
  */
 public record MigrationProgress(
         boolean known,
@@ -26,13 +27,28 @@ public record MigrationProgress(
         boolean last,
         long totalMs,
         long pausedUs,
-        long estimateMs)
+        long estimateMs,
+        int slowedPercent)
         implements ClusterMessage {
     static final MigrationProgress UNKNOWN =
             new MigrationProgress(false, "", "this host knows nothing of it", "", List.of(), false, 0, 0);
 
     public MigrationProgress {
         rounds = List.copyOf(rounds);
+    }
+
+    /** One whose guest is not slowed. */
+    public MigrationProgress(
+            boolean known,
+            String phase,
+            String detail,
+            String outcome,
+            List<RoundStats> rounds,
+            boolean last,
+            long totalMs,
+            long pausedUs,
+            long estimateMs) {
+        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, 0);
     }
 
     /** One without an estimate. */

@@ -367,7 +367,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             report(run, e);
         } else if (effect instanceof Effect.RoundReport e) {
             book.round(run.attempt, e.stats(), false);
-            book.estimated(run.attempt, e.decision().estimateMs());
+            book.decided(run.attempt, e.decision());
         } else if (effect instanceof Effect.Finished e) {
             finish(run, e);
         }

@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.migration.core.Convergence;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.MigrationPhase;
 import dev.stardust.migration.core.RoundStats;
@@ -20,6 +21,7 @@ final class ProgressBook {
         private final List<RoundStats> rounds = new ArrayList<>();
         private boolean last;
         private long estimateMs;
+        private int slowedPercent;
         private long pausedNs;
         private long runsNs;
         private long endedNs;
@@ -52,10 +54,13 @@ final class ProgressBook {
         }
     }
 
-    void estimated(String attempt, long pauseMs) {
+    void decided(String attempt, Convergence.Decision decision) {
         Page page = pages.get(attempt);
         if (page != null) {
-            page.estimateMs = pauseMs;
+            page.estimateMs = decision.estimateMs();
+            page.slowedPercent = decision.slowing() == null
+                    ? page.slowedPercent
+                    : decision.slowing().percent();
         }
     }
 
@@ -98,6 +103,7 @@ final class ProgressBook {
                 page.last,
                 (endNs - page.startedNs) / 1_000_000,
                 page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000,
-                page.estimateMs);
+                page.estimateMs,
+                page.slowedPercent);
     }
 }

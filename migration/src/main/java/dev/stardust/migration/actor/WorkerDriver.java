@@ -21,7 +21,5 @@ public interface WorkerDriver {
     }
 
     /** Has the rounds of a migration that is sending go no faster than that. */
-    default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
-        return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
-    }
+    CompletionStage<?> pace(Attempt attempt, int mibPerSecond);
 }

@@ -10,6 +10,11 @@ public final class Convergence {
     /** A round counts as progress when it leaves less than this share of the least that any round before it left. */
     private static final double PROGRESS = 0.9;
 
+    /** By how many percent a guest is slowed that would else not move: one step more after each round without progress. */
+    private static final List<Integer> STEPS = List.of(50, 75, 90, 97);
+
+    private static final int LONGEST_HOLD_MS = 100;
+
     private final MigrationLimits limits;
 
     public Convergence(MigrationLimits limits) {
@@ -28,8 +33,14 @@ public final class Convergence {
      *
      * @param estimateMs how long the guest would stand still if it were paused now
      * @param reason why no more rounds are made, empty for {@code CONTINUE}
+     * @param slowing of the guest in the next round, null for none
      */
-    public record Decision(Step step, long estimateMs, String reason) {}
+    public record Decision(Step step, long estimateMs, String reason, Slowing slowing) {
+        /** One that leaves the guest alone. */
+        public Decision(Step step, long estimateMs, String reason) {
+            this(step, estimateMs, reason, null);
+        }
+    }
 
     /**
      * Decides what follows the last of the rounds.
@@ -41,10 +52,11 @@ public final class Convergence {
         if (estimateMs <= limits.downtimeGoalMs()) {
             return new Decision(Step.FINAL, estimateMs, "the rest fits the downtime goal");
         }
+        int steps = steps(rounds);
         String spent = null;
         if (rounds.size() >= limits.maxRounds()) {
             spent = "round limit " + limits.maxRounds() + " reached";
-        } else if (stalled(rounds)) {
+        } else if (steps > 0 || withoutProgress(rounds) >= limits.stalledRounds()) {
             spent = "no progress in " + limits.stalledRounds() + " rounds";
         }
         if (spent == null) {
@@ -53,12 +65,28 @@ public final class Convergence {
         if (estimateMs <= limits.downtimeLimitMs()) {
             return new Decision(Step.FINAL, estimateMs, spent);
         }
+        if (rounds.size() < limits.maxRounds() && steps <= STEPS.size()) {
+            int holdMs = (int) Math.max(1, Math.min(LONGEST_HOLD_MS, limits.downtimeLimitMs() / 2));
+            return new Decision(Step.CONTINUE, estimateMs, "", new Slowing(STEPS.get(steps - 1), holdMs));
+        }
         return new Decision(
                 Step.GIVE_UP,
                 estimateMs,
-                "not converging: " + spent + " and the guest would stand still for about " + estimateMs
+                "not converging: " + spent + (steps > STEPS.size() ? ", nor with its guest slowed," : "")
+                        + " and the guest would stand still for about " + estimateMs
                         + " ms, more than the limit of " + limits.downtimeLimitMs()
                         + " ms; raise --max-downtime, or --downtime-limit-ms of the node it is on, or lower the guest's write rate");
+    }
+
+    /** How often these rounds have called for a slower guest. */
+    private int steps(List<RoundStats> rounds) {
+        int steps = 0;
+        for (int made = 1; made <= rounds.size(); made++) {
+            List<RoundStats> then = rounds.subList(0, made);
+            boolean stalled = withoutProgress(then) >= (steps == 0 ? limits.stalledRounds() : 1);
+            steps += stalled && estimateMs(then) > limits.downtimeLimitMs() ? 1 : 0;
+        }
+        return steps;
     }
 
     private static long estimateMs(List<RoundStats> rounds) {
@@ -73,13 +101,13 @@ public final class Convergence {
         return Math.round(rounds.get(rounds.size() - 1).dirtyPages() * microsPerPage / 1000);
     }
 
-    private boolean stalled(List<RoundStats> rounds) {
+    private static int withoutProgress(List<RoundStats> rounds) {
         long least = Long.MAX_VALUE;
         int without = 0;
         for (RoundStats round : rounds) {
             without = round.dirtyPages() < least * PROGRESS ? 0 : without + 1;
             least = Math.min(least, round.dirtyPages());
         }
-        return without >= limits.stalledRounds();
+        return without;
     }
 }

@@ -59,6 +59,10 @@ public record MigrationLimits(
 
     /** The same, but for how long the guest may be paused in the end. */
     public MigrationLimits withDowntimeLimit(long limitMs) {
+        return with(totalTimeoutMs, downtimeGoalMs, limitMs);
+    }
+
+    MigrationLimits with(long totalMs, long goalMs, long limitMs) {
         return new MigrationLimits(
                 offerResendMs,
                 beatMs,
@@ -68,10 +72,10 @@ public record MigrationLimits(
                 pollMs,
                 askMs,
                 retryMs,
-                totalTimeoutMs,
+                totalMs,
                 maxRounds,
                 stalledRounds,
-                downtimeGoalMs,
+                goalMs,
                 limitMs);
     }
 

@@ -269,7 +269,7 @@ public final class MigrationSourceCore extends SourceEnding {
         Convergence.Decision decision = convergence.decide(rounds);
         emit(new Effect.RoundReport(stats, decision));
         switch (decision.step()) {
-            case CONTINUE -> worker(new Round(attempt, stats.round() + 1));
+            case CONTINUE -> worker(new Round(attempt, stats.round() + 1, decision.slowing()));
             case GIVE_UP -> abort(decision.reason());
             case FINAL -> {
                 enter(MigrationPhase.PAUSING, decision.reason());

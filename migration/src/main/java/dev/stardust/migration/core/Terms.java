@@ -19,18 +19,8 @@ public record Terms(int downtimeMs, int timeoutS, int mibPerSecond) {
     /** Those limits with these terms. */
     public MigrationLimits over(MigrationLimits usual) {
         long limitMs = downtimeMs == 0 ? usual.downtimeLimitMs() : downtimeMs;
-        return new MigrationLimits(
-                usual.offerResendMs(),
-                usual.beatMs(),
-                usual.peerSilentMs(),
-                usual.finalTimeoutMs(),
-                usual.commitTimeoutMs(),
-                usual.pollMs(),
-                usual.askMs(),
-                usual.retryMs(),
+        return usual.with(
                 timeoutS == 0 ? usual.totalTimeoutMs() : TimeUnit.SECONDS.toMillis(timeoutS),
-                usual.maxRounds(),
-                usual.stalledRounds(),
                 Math.min(usual.downtimeGoalMs(), limitMs),
                 limitMs);
     }

@@ -12,8 +12,13 @@ public sealed interface WorkerCommand {
     /** Source: tag the machine with the attempt, begin dirty logging, connect the stream. */
     record StartSend(Attempt attempt, String session) implements WorkerCommand {}
 
-    /** Source: send what is dirty while the guest runs; answers {@link WorkerResult.Round}. */
-    record Round(Attempt attempt, int round) implements WorkerCommand {}
+    /** Source: send what is dirty while the guest runs; answers {@link WorkerResult.Round}. {@code slowing} may be null. */
+    record Round(Attempt attempt, int round, Slowing slowing) implements WorkerCommand {
+        /** One in which the guest runs as it likes. */
+        public Round(Attempt attempt, int round) {
+            this(attempt, round, null);
+        }
+    }
 
     /**
      * Source: pause, tell {@link Event.GuestPaused}, then send last pages, disk blocks and device state, and the end

@@ -13,6 +13,8 @@ import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
 import org.agrona.BufferUtil;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
@@ -32,6 +34,9 @@ public final class PageApplier implements AutoCloseable {
 
     private final PageRange memory;
     private final PageRange base;
+    /** What SAME_AS copies from: the memory itself, then the files of {@link KnownPages}. */
+    private final List<PageRange> sources = new ArrayList<>();
+
     private final long[] diskBlocks;
     private final PageStreamTarget disks;
 
@@ -61,9 +66,15 @@ public final class PageApplier implements AutoCloseable {
             throw new IllegalArgumentException("base of " + base.pages() + " pages for a memory of " + memory.pages());
         }
         this.memory = memory;
+        sources.add(memory);
         this.base = base;
         this.diskBlocks = diskBlocks.clone();
         this.disks = disks;
+    }
+
+    /** Adds the next file of the index of {@link KnownPages} that the source may have got. */
+    public void knows(PageRange file) {
+        sources.add(file);
     }
 
     /** Rounds whose end came. */
@@ -132,7 +143,8 @@ public final class PageApplier implements AutoCloseable {
                         }
                     }
                     case KIND_BASE -> Pages.copy(base.page(first + n), memory.page(first + n));
-                    case KIND_SAME_AS -> Pages.copy(memory.page((int) frame.source(i) + n), memory.page(first + n));
+                    case KIND_SAME_AS ->
+                        Pages.copy(sources.get(frame.disk(i)).page((int) frame.source(i) + n), memory.page(first + n));
                     case KIND_DATA -> data += unpack(data, lines, memory.page(first + n));
                     default -> {
                         data += unpack(data, lines, pageAddress);
@@ -169,10 +181,10 @@ public final class PageApplier implements AutoCloseable {
                     throw new PageFrameException(
                             "entry " + i + ": blocks " + first + "+" + run + " outside of disk " + disk);
                 }
-            } else if (first + run > memory.pages() || frame.disk(i) != 0) {
+            } else if (first + run > memory.pages() || frame.disk(i) >= (kind == KIND_SAME_AS ? sources.size() : 1)) {
                 throw new PageFrameException("entry " + i + ": pages " + first + "+" + run + " outside of memory");
             }
-            if (kind == KIND_SAME_AS ? source + run > memory.pages() : source != 0) {
+            if (kind == KIND_SAME_AS ? source + run > sources.get(frame.disk(i)).pages() : source != 0) {
                 throw new PageFrameException("entry " + i + ": copied from pages " + source + "+" + run);
             }
             if (kind == KIND_BASE && base == null) {

@@ -60,6 +60,8 @@ public final class PageEncoder implements AutoCloseable {
 
     private final ZstdCompressCtx zstd;
 
+    private KnownPages known;
+
     /** Pages in {@code staging} that have their entry. */
     private int decided;
 
@@ -140,6 +142,11 @@ public final class PageEncoder implements AutoCloseable {
         for (long number = dirty.nextSet(0); number >= 0; number = dirty.nextSet(number + 1)) {
             page((int) number);
         }
+    }
+
+    /** The target has these besides: from now on they are named instead of sent. */
+    public void targetKnows(KnownPages pages) {
+        known = pages;
     }
 
     /** Counts pages that are as both sides' memory started: nothing is to be told of them. */
@@ -268,6 +275,12 @@ public final class PageEncoder implements AutoCloseable {
             if (source >= 0) {
                 same++;
                 entry(KIND_SAME_AS, 0, number, source);
+                continue;
+            }
+            int there = known == null ? -1 : known.find(hash);
+            if (there >= 0) {
+                same++;
+                entry(KIND_SAME_AS, known.file(there), number, known.page(there));
                 continue;
             }
             if (kept != slot) {

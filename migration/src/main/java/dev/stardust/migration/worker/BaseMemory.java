@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The base of a clone, mapped a second time as it was before the guest wrote to its memory. */
+/** A file of saved memory; of a clone its base, mapped a second time as it was before the guest wrote to it. */
 final class BaseMemory implements AutoCloseable {
     private final MappedMemory mapping;
 
@@ -30,6 +30,12 @@ final class BaseMemory implements AutoCloseable {
         if (Files.size(Path.of(path)) != bytes) {
             throw new IOException("the base " + path + " does not have the " + bytes + " bytes of the VM's memory");
         }
+        return map(path);
+    }
+
+    /** Maps one of any size. */
+    static BaseMemory map(String path) throws IOException {
+        long bytes = Files.size(Path.of(path));
         int fd = Libc.open(path, OpenFlags.READ_ONLY);
         try {
             return new BaseMemory(MappedMemory.readOnly(fd, bytes));

@@ -39,7 +39,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         void run() throws IOException;
     }
 
-    IncomingGuest(HostedMachine vm, LocalMachine machine) throws IOException {
+    IncomingGuest(HostedMachine vm, LocalMachine machine, List<String> known) throws IOException {
         volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);
         long[] diskBlocks = new long[volumes.length];
         for (int i = 0; i < volumes.length; i++) {
@@ -55,6 +55,9 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             PageRange memory = PageRange.of(machine.memory());
             BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
+            for (String file : known) {
+                applier.knows(resources.add(BaseMemory.map(file)).range());
+            }
         } catch (IOException | RuntimeException e) {
             resources.close();
             throw e;

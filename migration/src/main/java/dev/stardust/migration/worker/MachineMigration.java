@@ -53,11 +53,10 @@ final class MachineMigration {
         return stopped;
     }
 
-    synchronized CompletableFuture<MigrationOps.Opened> startReceiving(
-            String aeronFolder, String endpoint, boolean sealed) {
+    synchronized CompletableFuture<MigrationOps.Opened> startReceiving(MigrationOps.ReceiveStart asked) {
         requireAlive();
         if (receiving == null) {
-            receiving = ReceiveSession.start(vm, transports, Path.of(aeronFolder), endpoint, sealed);
+            receiving = ReceiveSession.start(vm, transports, asked);
         } else if (!receiving.isUnused()) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,

@@ -2,12 +2,16 @@ package dev.stardust.migration.worker;
 
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.migration.core.Slowing;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.WorkerOp;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -43,6 +47,9 @@ public final class MigrationOps {
 
     /** Source: takes {@link Pace}, for the rounds that follow while the guest runs. */
     public static final String SEND_PACE = "migration.send.pace";
+
+    /** Source: takes {@link Known}, for the rounds that follow. */
+    public static final String SEND_KNOWN = "migration.send.known";
 
     /** Source: takes nothing; ends the session. Nothing to end is no error. Does not let the guest run. */
     public static final String SEND_STOP = "migration.send.stop";
@@ -82,21 +89,39 @@ public final class MigrationOps {
      * What {@link #SEND_ROUND} takes.
      *
      * @param round from 1
+     * @param slowing how the guest is held back meanwhile; null, and unknown to older workers, for not at all
      */
-    public record Round(int round) {}
+    public record Round(int round, @JsonInclude(JsonInclude.Include.NON_NULL) Slowing slowing) {
+        /** One in which the guest runs as it likes. */
+        public Round(int round) {
+            this(round, null);
+        }
+    }
 
     /**
      * What {@link #RECEIVE_START} takes.
      *
      * @param aeronFolder folder of this host's media driver
      * @param endpoint {@code HOST:PORT}, UDP, of this host, which the source sends to
+     * @param known the files of the {@link KnownPages} that the source is told of, in order
      */
-    public record ReceiveStart(String aeronFolder, String endpoint, boolean sealed) {
+    public record ReceiveStart(String aeronFolder, String endpoint, boolean sealed, List<String> known) {
+        public ReceiveStart {
+            known = known == null ? List.of() : List.copyOf(known);
+        }
+
+        /** For a source that is told of no pages. */
+        public ReceiveStart(String aeronFolder, String endpoint, boolean sealed) {
+            this(aeronFolder, endpoint, sealed, null);
+        }
         /** In plain text. */
         public ReceiveStart(String aeronFolder, String endpoint) {
             this(aeronFolder, endpoint, false);
         }
     }
+
+    /** What {@link #SEND_KNOWN} takes: the path of an index of {@link KnownPages}. */
+    public record Known(String index) {}
 
     /** What {@link #SEND_PACE} takes. */
     public record Pace(int mibPerSecond) {}
@@ -121,11 +146,14 @@ public final class MigrationOps {
                 SEND_ROUND,
                 (args, vm, events) -> {
                     Round round = fromTree(args, Round.class);
-                    return ops.with(vm, m -> m.sender().round(round.round()));
+                    return ops.with(vm, m -> m.sender().round(round.round(), round.slowing()));
                 },
                 SEND_PACE,
                 (args, vm, events) -> ops.with(
                         vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
+                SEND_KNOWN,
+                (args, vm, events) -> ops.with(vm, m -> m.sender()
+                        .know(Path.of(given(fromTree(args, Known.class).index())))),
                 SEND_FINAL,
                 (args, vm, events) ->
                         ops.with(vm, m -> m.sender().finish(() -> events.emit(PAUSED_EVENT, new Paused(vm.name())))),
@@ -134,9 +162,9 @@ public final class MigrationOps {
                 RECEIVE_START,
                 (args, vm, events) -> {
                     ReceiveStart start = fromTree(args, ReceiveStart.class);
-                    return ops.with(
-                            vm,
-                            m -> m.startReceiving(given(start.aeronFolder()), given(start.endpoint()), start.sealed()));
+                    given(start.aeronFolder());
+                    given(start.endpoint());
+                    return ops.with(vm, m -> m.startReceiving(start));
                 },
                 RECEIVE_HOLD,
                 (args, vm, events) -> ops.with(vm, m -> m.receiver().held()));

@@ -22,9 +22,7 @@ final class ReceiveSession {
     private final HostedMachine vm;
     private final LocalMachine machine;
     private final SharedTransports transports;
-    private final Path aeronFolder;
-    private final String endpoint;
-    private final boolean sealed;
+    private final MigrationOps.ReceiveStart asked;
 
     private final CompletableFuture<MigrationOps.Opened> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> held = new CompletableFuture<>();
@@ -32,20 +30,16 @@ final class ReceiveSession {
     private volatile StreamReceiver receiver;
     private volatile boolean stopped;
 
-    private ReceiveSession(
-            HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
+    private ReceiveSession(HostedMachine vm, SharedTransports transports, MigrationOps.ReceiveStart asked) {
         this.vm = vm;
         this.machine = vm.machineAs(LocalMachine.class);
         this.transports = transports;
-        this.sealed = sealed;
-        this.aeronFolder = aeronFolder;
-        this.endpoint = endpoint;
+        this.asked = asked;
     }
 
     /** Begins to receive into a machine that has not run and has no kernel. */
-    static ReceiveSession start(
-            HostedMachine vm, SharedTransports transports, Path aeronFolder, String endpoint, boolean sealed) {
-        ReceiveSession session = new ReceiveSession(vm, transports, aeronFolder, endpoint, sealed);
+    static ReceiveSession start(HostedMachine vm, SharedTransports transports, MigrationOps.ReceiveStart asked) {
+        ReceiveSession session = new ReceiveSession(vm, transports, asked);
         if (vm.spec().boot() != null || session.machine.statusNow().phase() != Phase.CREATED) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
@@ -87,10 +81,11 @@ final class ReceiveSession {
 
     private void hold(SessionParts resources) {
         try {
-            IncomingGuest guest = resources.add(new IncomingGuest(vm, machine));
-            StreamTransport transport =
-                    resources.add(transports.lease(aeronFolder, endpoint)).transport();
-            receiver = resources.add(transport.sealing(sealed).openReceiver());
+            IncomingGuest guest = resources.add(new IncomingGuest(vm, machine, asked.known()));
+            StreamTransport transport = resources
+                    .add(transports.lease(Path.of(asked.aeronFolder()), asked.endpoint()))
+                    .transport();
+            receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
             opened.complete(new MigrationOps.Opened(Json.write(receiver.session())));
             receive(guest);
             CompletableFuture<Void> synced = guest.sync();

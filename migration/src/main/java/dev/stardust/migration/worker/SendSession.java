@@ -8,6 +8,8 @@ import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.core.Slowing;
+import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.page.PageCompression;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
@@ -86,7 +88,7 @@ final class SendSession {
         return started;
     }
 
-    synchronized CompletableFuture<RoundStats> round(int number) {
+    synchronized CompletableFuture<RoundStats> round(int number, Slowing slowing) {
         if (number == rounds && lastRound != null && finalRound == null) {
             return lastRound;
         }
@@ -97,13 +99,20 @@ final class SendSession {
                             + (finalRound == null ? "" : ", which was the last"));
         }
         rounds = number;
-        lastRound = submit("round " + number + " of sending VM " + vm.name(), () -> sendRound(number));
+        lastRound = submit("round " + number + " of sending VM " + vm.name(), () -> sendRound(number, slowing));
         return lastRound;
     }
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {
         return submit("pacing VM " + vm.name(), () -> {
             out.pace(mibPerSecond);
+            return null;
+        });
+    }
+
+    synchronized CompletableFuture<Void> know(Path index) {
+        return submit("reading what the target of VM " + vm.name() + " has", () -> {
+            encoder.targetKnows(resources.add(KnownPages.open(index)));
             return null;
         });
     }
@@ -184,10 +193,10 @@ final class SendSession {
         disks = resources.add(new SourceDisks(vm.disks()));
     }
 
-    private RoundStats sendRound(int number) throws IOException {
+    private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
-        sendPending();
+        sendPending(slowing);
         RoundCounts counts = encoder.endRound(number, false);
         machine.collectDirty(pending);
         long dirty = pending.cardinality() + disks.collect();
@@ -208,19 +217,24 @@ final class SendSession {
                 volume.flush();
             }
         }
-        sendPending();
+        sendPending(null);
         encoder.state(state);
         RoundCounts counts = encoder.endRound(number, true);
         out.finish();
         return stats(number, counts, bytesBefore, beganNs, 0);
     }
 
-    private void sendPending() throws IOException {
+    /** @param slowing null for none */
+    private void sendPending(Slowing slowing) throws IOException {
         machine.collectDirty(pending);
         disks.collect();
-        encoder.pages(pending);
-        pending.clear();
-        disks.send(encoder);
+        // Not while writes are collected: of a guest that stands still all pages may be told.
+        GuestBrake brake = slowing == null ? null : new GuestBrake(machine, slowing);
+        try (brake) {
+            encoder.pages(pending);
+            pending.clear();
+            disks.send(encoder);
+        }
         log.sendNew(out);
     }
 

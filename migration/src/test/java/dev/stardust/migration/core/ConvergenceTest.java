@@ -51,6 +51,27 @@ final class ConvergenceTest {
         assertTrue(hopeless.reason().contains("raise --max-downtime"), hopeless.reason());
     }
 
+    @Test
+    void aGuestThatWouldNotMoveIsSlowedMoreAfterEachRoundWithoutProgressUntilTheRestFits() {
+        Convergence patient = new Convergence(MigrationLimits.defaults().withDowntimeLimit(100));
+        List<RoundStats> rounds = new ArrayList<>();
+        List<Integer> percents = new ArrayList<>();
+        for (long dirty : new long[] {50_000, 50_000, 50_000, 50_000, 30_000, 30_000, 30_000, 30_000}) {
+            rounds.add(round(rounds.size() + 1, 1_000, 10_000, dirty));
+            Slowing slowing = patient.decide(rounds).slowing();
+            percents.add(slowing == null ? 0 : slowing.percent());
+        }
+        assertEquals(List.of(0, 0, 0, 50, 50, 75, 90, 97), percents);
+        assertEquals(50, patient.decide(rounds).slowing().holdMs(), "never longer at once than it may stand still");
+
+        rounds.add(round(9, 1_000, 10_000, 9_000));
+        assertEquals(Step.FINAL, patient.decide(rounds).step());
+
+        rounds.set(8, round(9, 1_000, 10_000, 30_000));
+        assertEquals(Step.GIVE_UP, patient.decide(rounds).step());
+        assertTrue(patient.decide(rounds).reason().contains("nor with its guest slowed"));
+    }
+
     /** Rounds of 1,000 pages that take {@code microsPerPage} each and leave so many dirty ones. */
     private Convergence.Decision decide(long microsPerPage, long... dirtyAfter) {
         List<RoundStats> rounds = new ArrayList<>();

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import picocli.CommandLine.Mixin;
@@ -82,13 +83,22 @@ final class BundleRun {
     }
 
     private <A> A given(ApiClient client, String file, BiFunction<Bundles.File, Checked, A> use) {
-        look(file);
         Function<String, A> ask = path -> {
             Bundles.File at = new Bundles.File(path, key);
             Checked checked = client.ask(Bundles.CHECK, at);
             tell(shown, checked);
             return use.apply(at, checked);
         };
+        // A node checks all of it anyway; to do so here first pays only where the file is to be sent.
+        Optional<String> there =
+                !BundleFile.isOnWeb(file) && Files.isRegularFile(Path.of(file)) && BundleFile.seemsPlain(Path.of(file))
+                        ? Upload.inPlace(client, Path.of(file))
+                        : Optional.empty();
+        if (there.isPresent()) {
+            shown = file;
+            return ask.apply(there.get());
+        }
+        look(file);
         return BundleFile.isOnWeb(file) ? ask.apply(file) : Upload.to(client, Path.of(file), null, ask);
     }
 

@@ -83,13 +83,7 @@ final class MigrateCommand implements Callable<Integer> {
                         Round round = soFar.rounds().get(shown[0]);
                         if (!output.quiet()) {
                             boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
-                            output.print(
-                                    out,
-                                    round,
-                                    o -> round(
-                                            o,
-                                            round,
-                                            latest ? "  the rest takes about " + soFar.estimateMs() + " ms" : ""));
+                            output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
                         }
                     }
                 },
@@ -98,13 +92,22 @@ final class MigrateCommand implements Callable<Integer> {
                 out,
                 result,
                 o -> o.printf(
-                        "%s runs on %s: %d ms in all, %s sent, paused for %.1f ms%n",
+                        "%s runs on %s: %d ms in all, %s sent, paused for %.1f ms%s%n",
                         result.vm(),
                         result.to(),
                         result.totalMs(),
                         Units.bytes(result.bytes()),
-                        result.pausedUs() / 1000.0));
+                        result.pausedUs() / 1000.0,
+                        slowed(result)));
         return 0;
+    }
+
+    private static String outlook(Migration soFar) {
+        return "  the rest takes about " + soFar.estimateMs() + " ms" + slowed(soFar);
+    }
+
+    private static String slowed(Migration move) {
+        return move.slowedPercent() == 0 ? "" : ", its guest slowed by " + move.slowedPercent() + " %";
     }
 
     private static Integer number(String option, String text, String unit) {

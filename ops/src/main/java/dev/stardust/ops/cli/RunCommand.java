@@ -258,9 +258,10 @@ final class RunCommand implements Callable<Integer> {
         }
         ofImage.requireNoneBut(true);
         Map<String, Object> vm = common(false);
-        bundle.look(word);
+
         Consumer<ApiClient> start = client -> print(bundle.run(client, word, vm, ofImage.secrets()));
         if (alone || !node.isKnown()) {
+            bundle.look(word);
             new PassingNode(spec.commandLine().getErr()).serve(start);
         } else {
             start.accept(node.client());

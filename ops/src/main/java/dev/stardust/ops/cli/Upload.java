@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -82,6 +83,19 @@ final class Upload {
         } catch (IOException e) {
             upload.giveUp();
             throw new CliException(CliException.REFUSED, "cannot read " + file + ": " + e.getMessage());
+        }
+    }
+
+    /** The path by which the node finds that very file, if it does. Else {@link #to} sends it, or tells what is wrong. */
+    static Optional<String> inPlace(ApiClient client, Path file) {
+        try {
+            Path real = file.toRealPath();
+            String name = file.toAbsolutePath().normalize().getFileName().toString();
+            State found =
+                    client.ask(Uploads.BEGIN, new Uploads.File(name, real.toString(), FileMark.of(real), null, 0));
+            return found.upload() == null ? Optional.of(found.path()) : Optional.empty();
+        } catch (IOException | CliException e) {
+            return Optional.empty();
         }
     }
 

@@ -143,6 +143,7 @@ public final class Rehearsal {
         stardust("rm", "--force", "c", "d");
         // The test guest has no agent, but the way to that answer is most of what a command takes.
         Main.run(toFirst("exec", "a", "true"));
+        Main.run(toFirst("run", "--rm", "image", "true"));
     }
 
     private static void works(String vm, Member host) {
@@ -160,7 +161,7 @@ public final class Rehearsal {
         List<String> args = new ArrayList<>(List.of(words));
         // What follows a guest's command is that one's.
         args.addAll(
-                words[0].equals("exec") ? 1 : words.length,
+                words[0].equals("exec") || words[0].equals("run") ? 1 : words.length,
                 List.of(
                         "--node",
                         first.address() + ":" + first.portBase(),

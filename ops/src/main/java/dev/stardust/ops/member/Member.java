@@ -30,6 +30,7 @@ import dev.stardust.hypervisor.machine.KvmProof;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.migration.actor.HostDriver;
 import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.actor.PageOffers;
 import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.actor.Leader;
@@ -46,6 +47,7 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LazyMemories;
+import dev.stardust.vm.actor.LeftMemories;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.Replicas;
@@ -136,6 +138,7 @@ public final class Member implements AutoCloseable {
     private Workers workers;
     private LocalVmHost vmHost;
     private ChunkBaseSaver saver;
+    private LeftMemories leftMemories;
     private Hypervisors hypervisors;
     private SerialLogs logs;
     private Consoles consoles;
@@ -235,6 +238,7 @@ public final class Member implements AutoCloseable {
         vmHost = opening(new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking));
         saver = new ChunkBaseSaver(data, chunks, vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
+        leftMemories = opening(new LeftMemories(data, catalog, vmHost));
         Replicas replicas =
                 opening(new Replicas(identity.hostId(), catalog, chunks, vmHost, saver, temporary(settings)));
         machineEvents.onOutbox(replicas::look);
@@ -535,6 +539,7 @@ public final class Member implements AutoCloseable {
                         workers,
                         host)
                 .sealing(credentials != null)
+                .sparing(new PageOffers(leftMemories, vmHost, chunks::tier, blocking))
                 .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
         return Migrations.create(
                 identity.hostId(),

@@ -211,6 +211,7 @@ public final class Vms {
      * @param pausedUs how long the guest stood still
      * @param bytes that were sent
      * @param estimateMs how long the guest would stand still for what its last round has left
+     * @param slowedPercent by how much its guest is slowed because it writes faster than it is sent
      */
     public record Migration(
             String vm,
@@ -220,7 +221,21 @@ public final class Vms {
             long pausedUs,
             List<Round> rounds,
             long bytes,
-            long estimateMs) {
+            long estimateMs,
+            int slowedPercent) {
+        /** One whose guest is not slowed. */
+        public Migration(
+                String vm,
+                String to,
+                String phase,
+                long totalMs,
+                long pausedUs,
+                List<Round> rounds,
+                long bytes,
+                long estimateMs) {
+            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, 0);
+        }
+
         /** One without an estimate. */
         public Migration(
                 String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) {

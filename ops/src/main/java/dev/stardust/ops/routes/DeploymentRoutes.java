@@ -21,6 +21,7 @@ import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -217,6 +218,7 @@ final class DeploymentRoutes {
                             return new Resolved(
                                     picture,
                                     spec.vms().stream()
+                                            .map(vm -> CpuBaseline.over(vm, picture))
                                             .map(vm -> VmEntry.of(
                                                     vm,
                                                     moment == null

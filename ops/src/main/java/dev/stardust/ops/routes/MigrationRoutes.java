@@ -206,7 +206,8 @@ final class MigrationRoutes {
                     progress.pausedUs(),
                     rounds,
                     rounds.stream().mapToLong(Round::bytes).sum(),
-                    progress.estimateMs());
+                    progress.estimateMs(),
+                    progress.slowedPercent());
         }
     }
 }

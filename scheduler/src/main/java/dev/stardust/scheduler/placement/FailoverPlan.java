@@ -96,8 +96,6 @@ public final class FailoverPlan {
         return taken;
     }
 
-    
-
     /** Why a VM would wait if its host died now. */
     public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
         return Optional.of(begun(picture, vm, picture.placed(vm), now))

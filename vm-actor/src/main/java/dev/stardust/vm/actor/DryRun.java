@@ -1,14 +1,15 @@
 package dev.stardust.vm.actor;
 
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
-import java.time.Instant;
 import java.nio.file.Path;
 import java.security.SecureRandom;
-import java.util.concurrent.TimeUnit;
+import java.time.Instant;
 import java.util.UUID;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
 /** Has a guest go through what a start asks of it, so that an emulator has translated all that. */
 final class DryRun {
     private static final long LIMIT_S = 20;
@@ -23,13 +24,13 @@ final class DryRun {
     static CompletionStage<?> in(Path folder, String name, Executor threads) {
         byte[] seed = new byte[SEED_BYTES];
         new SecureRandom().nextBytes(seed);
-        return AgentSocket.connect(folder, name, threads)
-                .thenCompose(agent -> agent.newIdentity(UUID.randomUUID().toString().replace("-", ""), name, seed)
-                        .thenCompose(named -> agent.setTime(Instant.now()))
-                        .thenCompose(set -> command(agent))
-                        .toCompletableFuture()
-                        .orTimeout(LIMIT_S, TimeUnit.SECONDS)
-                        .whenComplete((done, failure) -> agent.close()));
+        return AgentSocket.connect(folder, name, threads).thenCompose(agent -> agent.newIdentity(
+                        UUID.randomUUID().toString().replace("-", ""), name, seed)
+                .thenCompose(named -> agent.setTime(Instant.now()))
+                .thenCompose(set -> command(agent))
+                .toCompletableFuture()
+                .orTimeout(LIMIT_S, TimeUnit.SECONDS)
+                .whenComplete((done, failure) -> agent.close()));
     }
 
     private static CompletionStage<?> command(GuestAgent agent) {

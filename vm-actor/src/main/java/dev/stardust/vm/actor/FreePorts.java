@@ -12,7 +12,6 @@ import java.net.StandardProtocolFamily;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.NetworkChannel;
 import java.nio.channels.ServerSocketChannel;
-import java.util.List;
 
 /**
  * Tries the ports of a VM on QEMU before it starts. One that goes on from saved memory would else run without them: QEMU is told of them
@@ -41,6 +40,4 @@ final class FreePorts {
             }
         }
     }
-
-    
 }

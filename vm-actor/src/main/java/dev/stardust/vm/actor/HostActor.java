@@ -152,7 +152,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private record Ready(Throwable failure) implements Command {}
 
-    record Kept(ActorRef<VmActor.Command> actor, VmView view, VmRecord record) {}
+    record Kept(ActorRef<VmCommand> actor, VmView view, VmRecord record) {}
 
     private final String hostId;
     private final VmHost host;
@@ -248,7 +248,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return canStart(m.vm(), m.spec(), m.replyTo())
                 ? forward(
                         m.vm(),
-                        new VmActor.RunAs(m.spec(), m.freshDisks(), m.anew(), m.replyTo()::tell),
+                        new VmCommand.RunAs(m.spec(), m.freshDisks(), m.anew(), m.replyTo()::tell),
                         m.replyTo()::tell)
                 : this;
     }
@@ -267,7 +267,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                                 m.vm(),
                                 kept.record().spec(),
                                 getContext().getSystem().ignoreRef())
-                ? forward(m.vm(), new VmActor.Apply(new VmEvent.StartRequested(true), reply -> {}), reply -> {})
+                ? forward(m.vm(), new VmCommand.Apply(new VmEvent.StartRequested(true), reply -> {}), reply -> {})
                 : this;
     }
 
@@ -310,7 +310,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> onAct(Act m) {
         if ((m.verb() == Verb.POWER_BUTTON || m.verb() == Verb.SHUT_DOWN)
                 && running(m.vm()).isPresent()) {
-            forward(m.vm(), new VmActor.StayDown(Objects.requireNonNullElse(m.patienceS(), 0)), reply -> {});
+            forward(m.vm(), new VmCommand.StayDown(Objects.requireNonNullElse(m.patienceS(), 0)), reply -> {});
         }
         return switch (m.verb()) {
             case STOP -> apply(m, new VmEvent.StopRequested());
@@ -323,7 +323,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> apply(Act m, VmEvent event) {
-        return forward(m.vm(), new VmActor.Apply(event, m.replyTo()::tell), m.replyTo()::tell);
+        return forward(m.vm(), new VmCommand.Apply(event, m.replyTo()::tell), m.replyTo()::tell);
     }
 
     private Behavior<Command> pressPowerButton(Act m) {
@@ -480,9 +480,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         }
         Kept kept = vms.get(m.vm());
         if (kept != null && m.record() != null) {
-            kept.actor().tell(new VmActor.Reseat(m.record()));
+            kept.actor().tell(new VmCommand.Reseat(m.record()));
         }
-        return forward(m.vm(), new VmActor.Apply(m.event(), m.reply()), m.reply());
+        return forward(m.vm(), new VmCommand.Apply(m.event(), m.reply()), m.reply());
     }
 
     private Behavior<Command> onTakeIn(TakeIn m) {
@@ -502,7 +502,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         Kept kept = vms.get(m.machine().vm());
         if (kept != null && kept.record().epoch() <= m.machine().epoch()) {
             kept.actor()
-                    .tell(new VmActor.MachineTold(
+                    .tell(new VmCommand.MachineTold(
                             m.machine().phase(), m.machine().reason()));
         }
         return this;
@@ -524,7 +524,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
-    private Behavior<Command> forward(String vm, VmActor.Command command, Consumer<VmReply> reply) {
+    private Behavior<Command> forward(String vm, VmCommand command, Consumer<VmReply> reply) {
         Kept kept = vms.get(vm);
         if (kept == null) {
             reply.accept(
@@ -537,8 +537,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
-    private void spawn(VmRecord record, Behavior<VmActor.Command> behavior) {
-        ActorRef<VmActor.Command> actor = getContext().spawn(behavior, "vm-" + record.name() + "-" + record.epoch());
+    private void spawn(VmRecord record, Behavior<VmCommand> behavior) {
+        ActorRef<VmCommand> actor = getContext().spawn(behavior, "vm-" + record.name() + "-" + record.epoch());
         getContext().watchWith(actor, new VmEnded(record.name()));
         vms.put(
                 record.name(),

@@ -15,7 +15,7 @@ final class HostGuests {
     sealed interface News extends HostActor.Command {}
 
     /** A VM's guest is to shut down, its command having ended. */
-    record ShutDownGuest(String vm, int life, ActorRef<VmActor.Command> actor) implements News {}
+    record ShutDownGuest(String vm, int life, ActorRef<VmCommand> actor) implements News {}
 
     private record Seen(String vm, GuestView view) implements News {}
 
@@ -27,7 +27,7 @@ final class HostGuests {
     private final GuestWork guests;
     private final VmHost host;
     private final ActorRef<HostActor.Command> self;
-    private final BiConsumer<String, VmActor.Command> vms;
+    private final BiConsumer<String, VmCommand> vms;
     private final Map<String, GuestView> views = new HashMap<>();
 
     /** Ends of commands, until their VMs are started again. */
@@ -39,8 +39,7 @@ final class HostGuests {
      * @param self whom to tell the news, to hear them on its thread
      * @param vms takes what happens to a VM
      */
-    HostGuests(
-            GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmActor.Command> vms) {
+    HostGuests(GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmCommand> vms) {
         this.guests = guests;
         this.host = host;
         this.self = self;
@@ -61,7 +60,7 @@ final class HostGuests {
     void hear(News news) {
         if (news instanceof Seen seen) {
             views.put(seen.vm(), seen.view());
-            vms.accept(seen.vm(), new VmActor.GuestIs(seen.view()));
+            vms.accept(seen.vm(), new VmCommand.GuestIs(seen.view()));
         } else if (news instanceof CommandEnded ended) {
             commandEnds.put(ended.vm(), ended.event());
             guests.sessions()
@@ -69,12 +68,12 @@ final class HostGuests {
                     .thenRun(() -> self.tell(new CommandSeenOff(ended.vm(), ended.event())));
         } else if (news instanceof CommandSeenOff seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
-                vms.accept(seenOff.vm(), new VmActor.Apply(seenOff.event(), reply -> {}));
+                vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
             }
         } else if (news instanceof ShutDownGuest shut) {
             guests.agents().shutDown(shut.vm(), null).whenComplete((done, failure) -> {
                 if (failure != null) {
-                    shut.actor().tell(new VmActor.ShutDownLasts(shut.life()));
+                    shut.actor().tell(new VmCommand.ShutDownLasts(shut.life()));
                 }
             });
         }
@@ -90,7 +89,7 @@ final class HostGuests {
             if (ended != null && view.in(VmState.RUNNING)) {
                 vms.accept(
                         vm,
-                        new VmActor.Apply(
+                        new VmCommand.Apply(
                                 ended,
                                 reply -> {})); // It ended while the VM was on its way to another host, and came back.
             }

@@ -199,7 +199,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         }
         ResolvedSpec spec = record.spec();
         return spareOrRestored(record)
- .exceptionallyCompose(failure -> mayDoWithAllMemory(record.name(), failure)
+                .exceptionallyCompose(failure -> mayDoWithAllMemory(record.name(), failure)
                         // What keeps it from arriving is met again, and told.
                         ? bases.arrived(spec)
                                 .exceptionally(late -> null)
@@ -532,7 +532,12 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return disks.volumes();
     }
 
-    Path folder(String vm) {
+    Path memoryFile(ResolvedSpec saved) {
+        return bases.file(saved);
+    }
+
+    /** Has what the worker of a VM takes and makes. */
+    public Path folder(String vm) {
         return vms.resolve(vm);
     }
 

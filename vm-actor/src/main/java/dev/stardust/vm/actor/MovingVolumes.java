@@ -60,9 +60,9 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
                         }
                         host.volumes().begin(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
                     }
-                    host.replicas().ifPresent(copies -> copies.resume(vm));
                     return null;
-                }));
+                }))
+                .thenCompose(made -> stays(vm));
     }
 
     /** A VM goes on here, maybe at a later epoch. */

@@ -94,7 +94,10 @@ public final class SavedBoots {
 
     /** Whether a VM is removed as soon as it ends. */
     boolean passes(String vm) {
-        return catalog.now().find(Kind.VMS, vm).filter(entry -> entry.passing() != null).isPresent();
+        return catalog.now()
+                .find(Kind.VMS, vm)
+                .filter(entry -> entry.passing() != null)
+                .isPresent();
     }
 
     /** A VM is gone from this host: another of its name is another. */

@@ -1,26 +1,27 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.nio.file.DirectoryStream;
-import java.util.concurrent.Executor;
-import java.nio.file.Files;
-import java.util.HashMap;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import java.util.Map;
 import java.util.Optional;
-import java.nio.file.Path;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.nio.file.StandardCopyOption;
-import java.util.concurrent.TimeUnit;
 import java.util.UUID;
-import dev.stardust.vm.worker.Workers;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
  * Emulated guests that wait for the next {@code run --rm}. A new QEMU spends most of a second on translating what Linux does for its first
  * command; so when such a VM goes, another guest goes on from the same saved boot, does that once for nobody, and stands still. The next
@@ -169,6 +170,8 @@ final class SpareGuests implements AutoCloseable {
             ends = waiting.values().stream().map(this::end).toArray(CompletableFuture[]::new);
             waiting.clear();
         }
-        CompletableFuture.allOf(ends).completeOnTimeout(null, END_MS, TimeUnit.MILLISECONDS).join();
+        CompletableFuture.allOf(ends)
+                .completeOnTimeout(null, END_MS, TimeUnit.MILLISECONDS)
+                .join();
     }
 }

@@ -1,9 +1,21 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.vm.actor.VmCommand.Apply;
+import dev.stardust.vm.actor.VmCommand.Booted;
+import dev.stardust.vm.actor.VmCommand.Deleted;
+import dev.stardust.vm.actor.VmCommand.GuestIs;
+import dev.stardust.vm.actor.VmCommand.Happened;
+import dev.stardust.vm.actor.VmCommand.MachineTold;
+import dev.stardust.vm.actor.VmCommand.NotShutDown;
+import dev.stardust.vm.actor.VmCommand.Reseat;
+import dev.stardust.vm.actor.VmCommand.Revive;
+import dev.stardust.vm.actor.VmCommand.RunAs;
+import dev.stardust.vm.actor.VmCommand.RunsFor;
+import dev.stardust.vm.actor.VmCommand.ShutDownLasts;
+import dev.stardust.vm.actor.VmCommand.StayDown;
+import dev.stardust.vm.actor.VmCommand.Unrestored;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -23,51 +35,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
  * One VM on one host: a thin shell around {@link VmLifecycle}. It lets the host do what a transition needs and tells
  * {@link HostActor} each new state. Machines outlive it: it ends without a word to them when its node ends.
  */
-final class VmActor extends AbstractBehavior<VmActor.Command> {
-    /** What it can be told. */
-    sealed interface Command {}
-
-    /** A user's wish, or a migration's step, as an event of the life cycle. */
-    record Apply(VmEvent event, Consumer<VmReply> reply) implements Command {}
-
-    /** Its worker told of its machine. */
-    record MachineTold(MachineStatus.Phase phase, String reason) implements Command {}
-
-    /** What it shall run as, whatever it does now. */
-    record RunAs(ResolvedSpec spec, boolean freshDisks, boolean anew, Consumer<VmReply> reply) implements Command {}
-
-    /** Its guest was asked to shut down, within so long: it is to stay so. */
-    record StayDown(int patienceS) implements Command {}
-
-    /** By now a guest that was asked to shut down in that life would have. */
-    private record NotShutDown(int life) implements Command {}
-
-    /** Its guest looks like that now. */
-    record GuestIs(GuestView view) implements Command {}
-
-    /** Its rules have it started, after that one of its lives. */
-    private record Revive(int life) implements Command {}
-
-    /** The epoch under which it goes on, after a migration that came back or was made. */
-    record Reseat(VmRecord record) implements Command {}
-
-    /** What a start made, and of what. */
-    private record Booted(RemoteMachine machine, ResolvedSpec spec) implements Command {}
-
-    /** A guest had time to shut down, in that one of the VM's lives. */
-    record ShutDownLasts(int life) implements Command {}
-
-    /** What came of something that was begun in that one of the VM's lives. */
-    private record Happened(VmEvent event, int life) implements Command {}
-
-    /** The memory that it was to go on from is of no use on this host. */
-    private record Unrestored(String why, int life) implements Command {}
-
-    private record Deleted(Throwable failure) implements Command {}
-
-    /** How long the machine ran already that was here before this actor. */
-    private record RunsFor(long ms) implements Command {}
-
+final class VmActor extends AbstractBehavior<VmCommand> {
     /** What a guest may take to write its disks and to end. */
     private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
 
@@ -118,7 +86,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     private Consumer<VmReply> waiting = reply -> {};
 
     private VmActor(
-            ActorContext<Command> context,
+            ActorContext<VmCommand> context,
             VmHost host,
             ActorRef<HostActor.Command> parent,
             VmRecord record,
@@ -134,7 +102,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     /** A new VM: saved, booted, run. */
-    static Behavior<Command> start(
+    static Behavior<VmCommand> start(
             VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, Consumer<VmReply> reply) {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, VmState.STARTING, null);
@@ -146,7 +114,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     /** A VM that is here already: found by a restarted node, at rest, or coming in. */
-    static Behavior<Command> resume(
+    static Behavior<VmCommand> resume(
             VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, VmState state, RemoteMachine machine) {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, state, machine);
@@ -162,7 +130,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     @Override
-    public Receive<Command> createReceive() {
+    public Receive<VmCommand> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Apply.class, this::onApply)
                 .onMessage(RunAs.class, this::onRunAs)
@@ -181,7 +149,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                 .build();
     }
 
-    private Behavior<Command> onStayDown(StayDown m) {
+    private Behavior<VmCommand> onStayDown(StayDown m) {
         getContext()
                 .scheduleOnce(
                         HEEDED_WITHIN.plusSeconds(
@@ -191,7 +159,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return stayDown();
     }
 
-    private Behavior<Command> stayUp() {
+    private Behavior<VmCommand> stayUp() {
         if (record.stoppedIn() != null) {
             record = record.wanted(null, record.restarts());
             tell();
@@ -200,14 +168,14 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return this;
     }
 
-    private Behavior<Command> stayDown() {
+    private Behavior<VmCommand> stayDown() {
         record = VmRevival.stopped(record);
         tell();
         saveThen(() -> {});
         return this;
     }
 
-    private Behavior<Command> onGuestIs(GuestIs m) {
+    private Behavior<VmCommand> onGuestIs(GuestIs m) {
         if (m.view().ready()) {
             revival.guestAnswers();
         }
@@ -227,7 +195,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     /** By way of its host, which knows whether another VM has its volumes by now. */
-    private Behavior<Command> onRevive(Revive m) {
+    private Behavior<VmCommand> onRevive(Revive m) {
         if (m.life() == life && state.rests() && revival.delayMs(record).isPresent()) {
             if (host.care().mayStart(record)) {
                 parent.tell(new HostActor.Revive(record.name()));
@@ -237,7 +205,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return this;
     }
 
-    private Behavior<Command> onRunsFor(RunsFor message) {
+    private Behavior<VmCommand> onRunsFor(RunsFor message) {
         if (state.works() && life == 0) {
             sinceMs -= message.ms();
             tell();
@@ -245,7 +213,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return this;
     }
 
-    private Behavior<Command> onApply(Apply message) {
+    private Behavior<VmCommand> onApply(Apply message) {
         if (state == VmState.STARTING && message.event() instanceof VmEvent.RemoveRequested) {
             removed = true; // Its start may take long; it is gone for sure once that is over.
             message.reply().accept(VmReply.done(record.name()));
@@ -282,7 +250,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return apply(message.event(), message.reply());
     }
 
-    private Behavior<Command> onRunAs(RunAs m) {
+    private Behavior<VmCommand> onRunAs(RunAs m) {
         boolean same = !m.freshDisks() && !m.anew() && SpecChange.isMade(record.spec(), m.spec());
         if (state.rests()) {
             return startAs(m);
@@ -295,7 +263,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                 || (afterwards == null
                         && (state == VmState.STOPPING || (state == VmState.STARTING && revival.wasRevived())))) {
             afterwards = m;
-            return state == VmState.RUNNING ? apply(end(m), reply -> {}) : this;
+            return state == VmState.RUNNING ? apply(m.ending(record.spec()), reply -> {}) : this;
         } else {
             m.reply()
                     .accept(VmReply.failed(
@@ -306,14 +274,8 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return this;
     }
 
-    /** A guest all of whose writes are to be lost needs no time to write them. */
-    private VmEvent end(RunAs m) {
-        boolean keeps = !m.freshDisks() || record.spec().extras().mounts();
-        return keeps ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
-    }
-
     /** It is at rest. */
-    private Behavior<Command> startAs(RunAs m) {
+    private Behavior<VmCommand> startAs(RunAs m) {
         ResolvedSpec made = host.networked(record.spec());
         ResolvedSpec wanted = SpecChange.keepingAddresses(made, m.spec());
         boolean networks = !made.networks().equals(wanted.networks());
@@ -329,7 +291,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return apply(new VmEvent.StartRequested(), m.reply());
     }
 
-    private Behavior<Command> onReseat(Reseat message) {
+    private Behavior<VmCommand> onReseat(Reseat message) {
         record = message.record()
                 .in(message.record().state(), record.reason())
                 .wanted(record.stoppedIn(), record.restarts());
@@ -337,7 +299,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return this;
     }
 
-    private Behavior<Command> onMachineTold(MachineTold told) {
+    private Behavior<VmCommand> onMachineTold(MachineTold told) {
         if (state == VmState.STARTING) {
             toldEarly = told;
             return this;
@@ -351,7 +313,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     /** A Linux that panics resets its machine, and tells why only in its log. */
-    private Behavior<Command> ended(String reason) {
+    private Behavior<VmCommand> ended(String reason) {
         int ofLife = life;
         getContext()
                 .pipeToSelf(
@@ -365,7 +327,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     /** A machine that goes on tells what it waits for, if it does. */
-    private Behavior<Command> goesOn(String told) {
+    private Behavior<VmCommand> goesOn(String told) {
         String reason = told.isEmpty() ? remark() : told;
         if (state.works() && !reason.equals(record.reason())) {
             getContext().getLog().info("VM {}: {}", record.name(), reason.isEmpty() ? "waits no more" : reason);
@@ -380,7 +342,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return remark.isEmpty() ? note : remark;
     }
 
-    private Behavior<Command> onShutDownLasts(ShutDownLasts message) {
+    private Behavior<VmCommand> onShutDownLasts(ShutDownLasts message) {
         if (state == VmState.STOPPING && ending == null && message.life() == life) {
             endMachine();
         }
@@ -392,7 +354,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         pipe(ending, VmEvent.Stopped::new);
     }
 
-    private Behavior<Command> onBooted(Booted booted) {
+    private Behavior<VmCommand> onBooted(Booted booted) {
         if (state != VmState.STARTING) {
             var unused = booted.machine().destroy(); // It was given up meanwhile.
             return this;
@@ -404,7 +366,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return toldEarly == null ? this : onMachineTold(toldEarly);
     }
 
-    private Behavior<Command> apply(VmEvent event, Consumer<VmReply> reply) {
+    private Behavior<VmCommand> apply(VmEvent event, Consumer<VmReply> reply) {
         VmState next = VmLifecycle.next(state, event).orElse(null);
         if (next == null) {
             reply.accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, VmWords.refusal(record, state, event)));
@@ -430,13 +392,13 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
             life++;
         }
         tell();
-        Behavior<Command> entered = enter(event, reply);
+        Behavior<VmCommand> entered = enter(event, reply);
         if (removed && state != VmState.STARTING) {
             removed = false;
             return apply(new VmEvent.RemoveRequested(), ignored -> {});
         }
         if (afterwards != null && state == VmState.RUNNING) {
-            return apply(end(afterwards), ignored -> {});
+            return apply(afterwards.ending(record.spec()), ignored -> {});
         }
         if (afterwards != null && state.rests()) {
             RunAs then = afterwards;
@@ -454,7 +416,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     /** Does what the new state asks for. */
-    private Behavior<Command> enter(VmEvent event, Consumer<VmReply> reply) {
+    private Behavior<VmCommand> enter(VmEvent event, Consumer<VmReply> reply) {
         switch (state) {
             case STARTING -> {
                 waiting = reply;
@@ -527,7 +489,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
         return this;
     }
 
-    private Behavior<Command> onDeleted(Deleted deleted) {
+    private Behavior<VmCommand> onDeleted(Deleted deleted) {
         if (deleted.failure() != null) {
             getContext().getLog().warn("VM {} is gone, but not its files", record.name(), deleted.failure());
         }
@@ -557,16 +519,11 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
                                 ? made
                                 : Causes.of(failure) instanceof StateRefusedException
                                         ? new Unrestored(Causes.text(failure), now)
-                                        : new Happened(failed(failure), now));
-    }
-
-    private static VmEvent failed(Throwable failure) {
-        boolean conflict = Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT;
-        return new VmEvent.StartFailed(Causes.text(failure), conflict);
+                                        : new Happened(VmWords.notStarted(failure), now));
     }
 
     /** What cannot go on where it was saved starts anew, if it can. */
-    private Behavior<Command> onUnrestored(Unrestored m) {
+    private Behavior<VmCommand> onUnrestored(Unrestored m) {
         if (m.life() != life || state != VmState.STARTING) {
             return this;
         }
@@ -635,23 +592,7 @@ final class VmActor extends AbstractBehavior<VmActor.Command> {
     }
 
     private void tell() {
-        parent.tell(new HostActor.VmChanged(
-                new VmView(
-                        record.name(),
-                        state.label(),
-                        state.rests() ? revival.reason(record) : record.reason(),
-                        record.epoch(),
-                        sinceMs,
-                        machine == null ? "" : machine.workerId(),
-                        machine == null ? 0 : machine.workerPid(),
-                        machine == null ? "" : host.hypervisor(record.spec()),
-                        GuestView.NONE,
-                        record.exitCode(),
-                        record.stoppedIn() == null
-                                && (!state.rests()
-                                        || revival.reboots(record)
-                                        || revival.delayMs(record).isPresent()),
-                        record.restarts()),
-                record));
+        String hypervisor = machine == null ? "" : host.hypervisor(record.spec());
+        parent.tell(new HostActor.VmChanged(revival.view(record, state, sinceMs, machine, hypervisor), record));
     }
 }

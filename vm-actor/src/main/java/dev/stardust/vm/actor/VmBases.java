@@ -43,7 +43,8 @@ final class VmBases {
         this.lazy = lazy;
     }
 
-    private Path file(ResolvedSpec spec) {
+    /** Where the RAM of a VM's base is, if it is here. */
+    Path file(ResolvedSpec spec) {
         return folder.resolve(spec.memory() + END);
     }
 

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.worker.RemoteMachine;
 import java.util.OptionalLong;
 
 /** What brings a VM back that has ended: its rules, or its guest's own wish to boot again. Of {@link VmActor}, on its thread. */
@@ -79,5 +80,23 @@ final class VmRevival {
     /** Whether a guest that fails its health check is ended. */
     boolean mindsHealth(VmRecord vm) {
         return vm.stoppedIn() == null && care.rules(vm).restart() != Rules.Restart.NEVER;
+    }
+
+    /** A VM as others see it, with what is to become of it; {@code machine} may be null. */
+    VmView view(VmRecord record, VmState state, long sinceMs, RemoteMachine machine, String hypervisor) {
+        return new VmView(
+                record.name(),
+                state.label(),
+                state.rests() ? reason(record) : record.reason(),
+                record.epoch(),
+                sinceMs,
+                machine == null ? "" : machine.workerId(),
+                machine == null ? 0 : machine.workerPid(),
+                hypervisor,
+                GuestView.NONE,
+                record.exitCode(),
+                record.stoppedIn() == null
+                        && (!state.rests() || reboots(record) || delayMs(record).isPresent()),
+                record.restarts());
     }
 }

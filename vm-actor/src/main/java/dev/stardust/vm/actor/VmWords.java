@@ -1,5 +1,8 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.function.Supplier;
 
 /** What users read of the steps of a VM's life. Pure. */
@@ -46,5 +49,11 @@ final class VmWords {
         return state == VmState.STOPPED && record.exitCode() != null && !(event instanceof VmEvent.StopRequested)
                 ? record.reason()
                 : "";
+    }
+
+    /** What a start that failed so means for its VM. */
+    static VmEvent notStarted(Throwable failure) {
+        boolean conflict = Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT;
+        return new VmEvent.StartFailed(Causes.text(failure), conflict);
     }
 }

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.vm.bundle.BundleFormat.Footer;
 import dev.stardust.vm.bundle.BundleFormat.Header;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,6 +61,17 @@ public final class BundleFile implements AutoCloseable {
     /** Whether that names one on a web server. */
     public static boolean isOnWeb(String where) {
         return where.matches("(?is)https?://.*");
+    }
+
+    /** Whether that begins like one that takes no password. Looks at nothing else, and so loads no native code. */
+    public static boolean seemsPlain(Path path) {
+        try (InputStream in = Files.newInputStream(path)) {
+            byte[] begin = in.readNBytes(BundleFormat.HEADER_BYTES);
+            return begin.length == BundleFormat.HEADER_BYTES
+                    && Header.read(begin, path).rounds() == 0;
+        } catch (IOException e) {
+            return false; // Who opens it is told why.
+        }
     }
 
     /** Opens one by its path, or its address on a web server. */

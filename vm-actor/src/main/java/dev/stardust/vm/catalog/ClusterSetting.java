@@ -19,7 +19,9 @@ public enum ClusterSetting {
     /** How long it is between two of these, and each waits before it frees anything. */
     COLLECT_AFTER("1200", "[1-9][0-9]{0,5}", "a number of seconds"),
     /** How long a voter is dead before a listener gets its vote. */
-    VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds");
+    VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds"),
+    /** The CPU that VMs are made with which name no level. */
+    CPU_BASELINE("host", "host|x86-64-v[23]", "host, x86-64-v2 or x86-64-v3");
 
     private final String usual;
     private final String values;

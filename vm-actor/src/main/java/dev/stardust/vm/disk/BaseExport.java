@@ -6,6 +6,8 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
@@ -36,6 +38,9 @@ public final class BaseExport {
 
     /** Lets go of what these took, once the guest runs again. */
     public static final String DONE = "base.done";
+
+    /** Writes those pages of a guest that stands still into the {@code folder} which are not its base's; the rest are holes. */
+    public static final String OWN = "base.own";
 
     /** Says to {@link #OP} that RAM is not wanted; a worker of an older version writes it all the same. */
     public static final String DISKS_ALONE = "disksAlone";
@@ -74,6 +79,8 @@ public final class BaseExport {
                 op(all, BaseExport::moment),
                 AHEAD,
                 op(all, BaseExport::ahead),
+                OWN,
+                op(all, BaseExport::own),
                 DONE,
                 op(all, (export, args) -> export.done()));
     }
@@ -123,6 +130,17 @@ public final class BaseExport {
         done(); // With what a node left that died.
         rounds = begin(args);
         rounds.ahead();
+        return NO_LAYERS;
+    }
+
+    private Reply own(JsonNode args) throws IOException {
+        GuestMemory memory = vm.machineAs(LocalMachine.class).memory();
+        DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
+        memory.addTouched(pages);
+        try (MemoryCopy copy =
+                new MemoryCopy(Files.createDirectories(folder(args)).resolve(MEMORY), memory)) {
+            copy.copy(pages);
+        }
         return NO_LAYERS;
     }
 

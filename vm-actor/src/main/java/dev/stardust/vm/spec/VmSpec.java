@@ -44,6 +44,26 @@ public record VmSpec(
         labels = Collections.unmodifiableMap(new LinkedHashMap<>(labels));
     }
 
+    /** The same with other CPUs. */
+    public VmSpec with(Cpus other) {
+        return new VmSpec(
+                name,
+                base,
+                memoryMib,
+                other,
+                boot,
+                disks,
+                networks,
+                extras,
+                strict,
+                labels,
+                spread,
+                hypervisor,
+                workload,
+                snapshots,
+                rules);
+    }
+
     /** One that the cluster leaves alone. */
     public VmSpec(
             String name,

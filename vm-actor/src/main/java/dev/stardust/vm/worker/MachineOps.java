@@ -61,7 +61,7 @@ final class MachineOps implements AutoCloseable {
                 entry(Protocol.POWER_BUTTON, body -> empty(machine(body).pressPowerButton())),
                 entry(Protocol.DEVICES, this::devices),
                 entry(Protocol.SET_TAG, this::setTag),
-entry(Protocol.RENAME, this::rename),
+                entry(Protocol.RENAME, this::rename),
                 entry(Protocol.DESTROY, this::destroy)));
         DeviceKinds.ALL.stream()
                 .filter(kind -> kind.order() != null)

@@ -1,10 +1,11 @@
 package dev.stardust.vm.worker;
 
-import java.util.concurrent.CompletableFuture;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+
 /** What {@link Workers} keeps about a worker. {@code unwanted} are VMs whose creation was reported as failed. */
 final class WorkerSlot {
     final boolean strict;

@@ -140,7 +140,12 @@ public final class Workers implements AutoCloseable {
                             .thenComposeAsync(ready -> fence.arm(slot.handle), loop)
                             .thenCompose(armed -> permit.get());
             return allowed.thenCompose(ready -> slot.handle.request(op, spec))
-                    .handleAsync((reply, failure) -> created(slot, new MachineInfo(spec.vm(), spec.epoch(), spec.tag(), Phase.CREATED, ""), failure), loop);
+                    .handleAsync(
+                            (reply, failure) -> created(
+                                    slot,
+                                    new MachineInfo(spec.vm(), spec.epoch(), spec.tag(), Phase.CREATED, ""),
+                                    failure),
+                            loop);
         });
     }
 
@@ -154,13 +159,15 @@ public final class Workers implements AutoCloseable {
             slot.creating++;
             return slot.handle
                     .request(Protocol.RENAME, new Protocol.Rename(machine.name(), machine.epoch(), vm, epoch))
-                    .handleAsync((reply, failure) -> {
-                        if (failure == null) {
-                            machines.remove(machine.name());
-                            slot.machines.remove(machine.name());
-                        }
-                        return created(slot, new MachineInfo(vm, epoch, "", Phase.PAUSED, ""), failure);
-                    }, loop);
+                    .handleAsync(
+                            (reply, failure) -> {
+                                if (failure == null) {
+                                    machines.remove(machine.name());
+                                    slot.machines.remove(machine.name());
+                                }
+                                return created(slot, new MachineInfo(vm, epoch, "", Phase.PAUSED, ""), failure);
+                            },
+                            loop);
         });
     }
 

@@ -127,12 +127,12 @@ class VmActorTest {
         ActorRef<HostActor.Command> parent =
                 kit.createTestProbe(HostActor.Command.class).ref();
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmActor.Command> vm = kit.spawn(VmActor.start(host, parent, record, started::add));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent, record, started::add));
         take(host.saves).complete(null);
         host.boot.completeExceptionally(new IllegalStateException("no memory"));
         CompletableFuture<Void> ofTheEnd = take(host.saves);
 
-        vm.tell(new VmActor.Apply(new VmEvent.RemoveRequested(), removed::add));
+        vm.tell(new VmCommand.Apply(new VmEvent.RemoveRequested(), removed::add));
         assertNothing(host.deletes);
         ofTheEnd.complete(null);
         CompletableFuture<Void> deletion = take(host.deletes);
@@ -150,16 +150,16 @@ class VmActorTest {
         BlockingQueue<VmReply> answers = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STOPPED, "");
-        ActorRef<VmActor.Command> vm = kit.spawn(VmActor.resume(host, parent.ref(), record, VmState.STOPPED, null));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(host, parent.ref(), record, VmState.STOPPED, null));
         ResolvedSpec other = SPEC.on(Hypervisor.QEMU);
-        vm.tell(new VmActor.RunAs(other, true, false, answers::add));
+        vm.tell(new VmCommand.RunAs(other, true, false, answers::add));
         take(host.saves).complete(null);
         assertTrue(take(host.unmade), "its disks are to be fresh");
         host.boot.complete(null);
         assertEquals(VmReply.done("vm"), take(answers));
         take(host.saves).complete(null);
 
-        vm.tell(new VmActor.RunAs(other, false, false, answers::add));
+        vm.tell(new VmCommand.RunAs(other, false, false, answers::add));
         assertEquals(VmReply.done("vm"), take(answers));
         assertNothing(host.saves);
     }
@@ -170,9 +170,9 @@ class VmActorTest {
         BlockingQueue<VmReply> started = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmActor.Command> vm = kit.spawn(VmActor.start(host, parent.ref(), record, started::add));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent.ref(), record, started::add));
         take(host.saves).complete(null);
-        vm.tell(new VmActor.MachineTold(MachineStatus.Phase.ENDED, "guest asked for a reset"));
+        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.ENDED, "guest asked for a reset"));
         assertNothing(started);
         host.boot.complete(null);
 
@@ -189,25 +189,25 @@ class VmActorTest {
         SlowHost host = new SlowHost();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmActor.Command> vm = kit.spawn(VmActor.start(host, parent.ref(), record, reply -> {}));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent.ref(), record, reply -> {}));
         take(host.saves).complete(null);
         host.boot.complete(null);
         parent.expectMessageClass(HostActor.VmChanged.class);
         parent.expectMessageClass(HostActor.VmChanged.class);
 
-        vm.tell(new VmActor.Apply(new VmEvent.CommandEnded("the command ended with code 7", 7), reply -> {}));
+        vm.tell(new VmCommand.Apply(new VmEvent.CommandEnded("the command ended with code 7", 7), reply -> {}));
         VmView stopping = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPING.label(), stopping.state());
         assertEquals(7, stopping.exitCode());
         assertEquals(new HostGuests.ShutDownGuest("vm", 0, vm), parent.receiveMessage());
 
-        vm.tell(new VmActor.MachineTold(MachineStatus.Phase.ENDED, "the guest powered off"));
+        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.ENDED, "the guest powered off"));
         VmView stopped = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPED.label(), stopped.state());
         assertEquals("the command ended with code 7", stopped.reason());
         assertEquals(7, stopped.exitCode());
 
-        vm.tell(new VmActor.Apply(new VmEvent.StartRequested(), reply -> {}));
+        vm.tell(new VmCommand.Apply(new VmEvent.StartRequested(), reply -> {}));
         assertNull(parent.expectMessageClass(HostActor.VmChanged.class).view().exitCode(), "of the run before");
     }
 
@@ -215,21 +215,20 @@ class VmActorTest {
     void whatARunningVmWaitsForIsToldAlsoOnItsWayToAnotherHost() throws InterruptedException {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.RUNNING, "");
-        ActorRef<VmActor.Command> vm =
-                kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, VmState.RUNNING, null));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, VmState.RUNNING, null));
         VmView before = parent.expectMessageClass(HostActor.VmChanged.class).view();
 
-        vm.tell(new VmActor.MachineTold(MachineStatus.Phase.RUNNING, "waiting for disk space"));
+        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.RUNNING, "waiting for disk space"));
         VmView waiting = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals("waiting for disk space", waiting.reason());
         assertEquals(VmState.RUNNING.label(), waiting.state());
         assertEquals(before.sinceMs(), waiting.sinceMs());
 
-        vm.tell(new VmActor.Apply(new VmEvent.OutgoingBegun("a"), reply -> {}));
+        vm.tell(new VmCommand.Apply(new VmEvent.OutgoingBegun("a"), reply -> {}));
         assertEquals(
                 "waiting for disk space",
                 parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
-        vm.tell(new VmActor.MachineTold(MachineStatus.Phase.RUNNING, ""));
+        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.RUNNING, ""));
         assertEquals(
                 "", parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
     }
@@ -240,12 +239,12 @@ class VmActorTest {
         ActorRef<HostActor.Command> parent =
                 kit.createTestProbe(HostActor.Command.class).ref();
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmActor.Command> vm = kit.spawn(VmActor.start(host, parent, record, reply -> {}));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent, record, reply -> {}));
         take(host.saves).complete(null);
         host.boot.completeExceptionally(new IllegalStateException("no memory"));
         CompletableFuture<Void> ofTheEnd = take(host.saves);
 
-        vm.tell(new VmActor.Apply(new VmEvent.StartRequested(), reply -> {}));
+        vm.tell(new VmCommand.Apply(new VmEvent.StartRequested(), reply -> {}));
         assertNothing(host.saves);
         ofTheEnd.completeExceptionally(new IllegalStateException("disk full"));
         take(host.saves);

@@ -1,0 +1,138 @@
+package dev.stardust.migration.actor;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.DiskData;
+import dev.stardust.chunk.manifest.ImageImporter;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.RawFile;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.migration.page.KnownPages;
+import dev.stardust.migration.worker.MigrationOps;
+import dev.stardust.vm.actor.LeftMemories;
+import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A host's part in sparing migrations the pages that their target has. The target puts an index of them into the ring and names that beside
+ * its session; the source hands it to its worker. Whatever goes wrong here, pages are sent.
+ */
+public record PageOffers(LeftMemories left, LocalVmHost host, Supplier<RingTier> ring, Executor blocking) {
+    private static final Logger LOG = LoggerFactory.getLogger(PageOffers.class);
+    private static final Duration QUICK = Duration.ofSeconds(15);
+
+    /** A ring that lacks a host keeps who puts something into it waiting. */
+    private static final long PATIENCE_S = 10;
+
+    /** In the JSON of a session, beside its fields. */
+    private static final String FIELD = "knownPages";
+
+    private static final Offer NONE = new Offer(List.of(), null);
+
+    /** Files of the target, and the manifest of their index. */
+    private record Offer(List<String> files, String index) {}
+
+    /** Target: has a stream opened that may name pages of these files, and gives its session with their index. */
+    CompletionStage<String> receive(ResolvedSpec vm, Function<List<String>, CompletionStage<String>> open) {
+        Path folder = host.folder(vm.name()).resolve("known");
+        return patiently(vm.name(), NONE, () -> offer(vm, folder)).thenCompose(offer -> open.apply(offer.files())
+                .whenCompleteAsync((session, failure) -> delete(folder), blocking)
+                .thenApply(session -> offer.index() == null
+                        ? session
+                        : Json.read(session, ObjectNode.class)
+                                .put(FIELD, offer.index())
+                                .toString()));
+    }
+
+    private Offer offer(ResolvedSpec vm, Path folder) throws IOException {
+        List<Path> files = left.like(vm, Files.createDirectory(folder));
+        Path index = folder.resolve("index");
+        if (files.isEmpty() || KnownPages.write(files, Blake3::hashPages, index) == 0) {
+            return NONE;
+        }
+        RingTier chunks = ring.get();
+        try (DiskData data = RawFile.ofFile(index)) {
+            ChunkId root = new ImageImporter(chunks)
+                    .importImage(data, false, Progress.NONE)
+                    .root();
+            chunks.sync();
+            return new Offer(files.stream().map(Path::toString).toList(), root.hex());
+        }
+    }
+
+    /** Source: tells a worker that has begun to send what the session says of the target's pages. */
+    CompletionStage<?> send(RemoteMachine machine, String session) {
+        String root = Json.read(session, JsonNode.class).path(FIELD).asText();
+        if (root.isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        Path folder = host.folder(machine.name()).resolve("known-" + UUID.randomUUID());
+        return patiently(machine.name(), null, () -> fetch(ChunkId.ofHex(root), folder))
+                .thenCompose(index -> index == null
+                        ? CompletableFuture.completedStage(null)
+                        : machine.request(MigrationOps.SEND_KNOWN, new MigrationOps.Known(index.toString()), QUICK)
+                                .exceptionally(ofOlderWorker -> null))
+                .whenCompleteAsync((done, failure) -> delete(folder), blocking);
+    }
+
+    private Path fetch(ChunkId root, Path folder) throws IOException {
+        RingTier chunks = ring.get();
+        if (ManifestStore.read(root, chunks).sizeBytes() > KnownPages.MOST_BYTES) {
+            throw new IOException("the target's index is too long");
+        }
+        Path index = Files.createDirectory(folder).resolve("index");
+        chunks.copy(root, index);
+        return index;
+    }
+
+    private interface Work<T> {
+        T get() throws IOException;
+    }
+
+    private <T> CompletionStage<T> patiently(String vm, T otherwise, Work<T> work) {
+        return CompletableFuture.supplyAsync(
+                        () -> {
+                            try {
+                                return work.get();
+                            } catch (IOException e) {
+                                throw new UncheckedIOException(e.getMessage(), e);
+                            }
+                        },
+                        blocking)
+                .orTimeout(PATIENCE_S, TimeUnit.SECONDS)
+                .exceptionally(failure -> {
+                    LOG.info("VM {} is sent whatever its target has of it: {}", vm, Causes.text(failure));
+                    return otherwise;
+                });
+    }
+
+    private static void delete(Path folder) {
+        try {
+            FileTree.delete(folder);
+        } catch (IOException e) {
+            LOG.warn("{} is left: {}", folder, e.getMessage());
+        }
+    }
+}

@@ -1,0 +1,162 @@
+package dev.stardust.migration.page;
+
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.MappedMemory;
+import dev.stardust.hypervisor.libc.OpenFlags;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.PageHasher;
+import dev.stardust.hypervisor.memory.TouchedPages;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.agrona.BufferUtil;
+import org.agrona.UnsafeApi;
+
+/**
+ * The pages that the target of a migration has in files, by their hashes. It writes an index of them, which the source looks into: entries
+ * of 16 bytes of a page's hash, the number of its file from 1, and its number there, both 32 bits, little-endian. An index is hostile, but
+ * its numbers only go back to who wrote them.
+ */
+public final class KnownPages implements AutoCloseable {
+    /** No index has more entries: those of 4 GiB. */
+    public static final int MOST = 1 << 20;
+
+    /** No index names more files. */
+    public static final int MOST_FILES = 255;
+
+    private static final int HASH_BYTES = 16;
+    private static final int ENTRY_BYTES = HASH_BYTES + 2 * Integer.BYTES;
+
+    /** No index is longer. */
+    public static final long MOST_BYTES = (long) MOST * ENTRY_BYTES;
+
+    private static final int BATCH = 64;
+
+    /** So many places are looked at for a hash: what finds none of them free is sent. */
+    private static final int WAYS = 16;
+
+    private final MappedMemory index;
+
+    /** Entries by hash, each plus one. */
+    private final MappedMemory places;
+
+    private final int mask;
+
+    private KnownPages(MappedMemory index, int entries) {
+        this.index = index;
+        mask = 4 * Integer.highestOneBit(entries) - 1;
+        places = MappedMemory.anonymous((mask + 1L) * Integer.BYTES);
+        for (int entry = 0; entry < entries; entry++) {
+            long place = place(at(entry));
+            if (place != 0) {
+                UnsafeApi.putInt(place, entry + 1);
+            }
+        }
+    }
+
+    /** Reads an index that {@link #write} made. */
+    public static KnownPages open(Path file) throws IOException {
+        long bytes = Files.size(file);
+        if (bytes == 0 || bytes > MOST_BYTES || bytes % ENTRY_BYTES != 0) {
+            throw new IOException("an index of known pages of " + bytes + " bytes");
+        }
+        int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
+        try {
+            return new KnownPages(MappedMemory.readOnly(fd, bytes), (int) (bytes / ENTRY_BYTES));
+        } finally {
+            Libc.C.close(fd);
+        }
+    }
+
+    /** Writes the index of these files, of the first ones if it cannot have all; gives the number of its entries. */
+    public static int write(List<Path> files, PageHasher hasher, Path index) throws IOException {
+        int entries = 0;
+        try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(index))) {
+            for (int i = 0; i < Math.min(files.size(), MOST_FILES); i++) {
+                entries += write(files.get(i), i + 1, hasher, MOST - entries, out);
+            }
+        }
+        return entries;
+    }
+
+    private static int write(Path file, int number, PageHasher hasher, int most, OutputStream out) throws IOException {
+        long bytes = Files.size(file) / Pages.SIZE * Pages.SIZE;
+        if (bytes == 0) {
+            return 0;
+        }
+        ByteBuffer hashes = BufferUtil.allocateDirectAligned(BATCH * PageHasher.HASH_BYTES, Long.BYTES);
+        ByteBuffer entry = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        DirtyBitmap data = DirtyBitmap.forBytes(bytes);
+        int written = 0;
+        int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
+        try (MappedMemory mapped = MappedMemory.readOnly(fd, bytes)) {
+            TouchedPages.ofFile(fd, bytes, data);
+            long page = data.nextSet(0);
+            while (page >= 0 && written < most) {
+                int count = 1;
+                while (count < Math.min(BATCH, most - written)
+                        && page + count < data.pages()
+                        && data.get(page + count)) {
+                    count++;
+                }
+                hasher.hash(mapped.address() + page * Pages.SIZE, count, BufferUtil.address(hashes));
+                for (int i = 0; i < count; i++) {
+                    hashes.get(i * PageHasher.HASH_BYTES, entry.array(), 0, HASH_BYTES);
+                    out.write(entry.putInt(HASH_BYTES, number)
+                            .putInt(HASH_BYTES + Integer.BYTES, (int) page + i)
+                            .array());
+                }
+                written += count;
+                page = data.nextSet(page + count);
+            }
+        } finally {
+            Libc.C.close(fd);
+        }
+        return written;
+    }
+
+    /** The entry for the hash at that address, or -1. */
+    int find(long hash) {
+        long place = place(hash);
+        int entry = place == 0 ? -1 : UnsafeApi.getInt(place) - 1;
+        return entry >= 0 && file(entry) >= 1 && file(entry) <= MOST_FILES ? entry : -1;
+    }
+
+    int file(int entry) {
+        return UnsafeApi.getInt(at(entry) + HASH_BYTES);
+    }
+
+    int page(int entry) {
+        return UnsafeApi.getInt(at(entry) + HASH_BYTES + Integer.BYTES);
+    }
+
+    /** The address of the place that has this hash or is free for it; 0 if there is neither. */
+    private long place(long hash) {
+        long high = UnsafeApi.getLong(hash);
+        long low = UnsafeApi.getLong(hash + Long.BYTES);
+        for (int way = 0; way < WAYS; way++) {
+            long place = places.address() + (long) (((int) low + way) & mask) * Integer.BYTES;
+            int entry = UnsafeApi.getInt(place) - 1;
+            if (entry < 0
+                    || (UnsafeApi.getLong(at(entry)) == high && UnsafeApi.getLong(at(entry) + Long.BYTES) == low)) {
+                return place;
+            }
+        }
+        return 0;
+    }
+
+    private long at(int entry) {
+        return index.address() + (long) entry * ENTRY_BYTES;
+    }
+
+    @Override
+    public void close() {
+        places.close();
+        index.close();
+    }
+}

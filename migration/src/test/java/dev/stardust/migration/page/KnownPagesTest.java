@@ -1,0 +1,104 @@
+package dev.stardust.migration.page;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class KnownPagesTest {
+    private static final int PAGES = 300;
+
+    @TempDir
+    Path folder;
+
+    private final Random random = new Random(1);
+    private final TestPages source = new TestPages(PAGES);
+    private final TestPages target = new TestPages(PAGES);
+    private final List<TestPages> held = List.of(randomPages(200), randomPages(70));
+
+    private TestPages randomPages(int count) {
+        TestPages pages = new TestPages(count);
+        byte[] bytes = new byte[count * Pages.SIZE];
+        random.nextBytes(bytes);
+        pages.buffer.putBytes(0, bytes);
+        return pages;
+    }
+
+    /** The source has 250 pages that the target holds, anywhere, and 50 of its own. */
+    private Path index() throws IOException {
+        List<Path> files = new ArrayList<>();
+        for (TestPages pages : held) {
+            files.add(Files.write(folder.resolve("held-" + files.size()), pages.all()));
+        }
+        source.buffer.putBytes(0, randomPages(PAGES).all());
+        for (int page = 0; page < 250; page++) {
+            source.put(
+                    page,
+                    page < 100 ? held.get(0).page(page + 7) : held.get(page % 2).page(random.nextInt(70)));
+        }
+        Path index = folder.resolve("index");
+        assertEquals(270, KnownPages.write(files, Blake3::hashPages, index));
+        return index;
+    }
+
+    private RoundCounts send(Path index, List<TestPages> files) throws IOException {
+        DirtyBitmap all = new DirtyBitmap(PAGES);
+        all.setAll();
+        try (KnownPages known = KnownPages.open(index);
+                PageApplier applier = new PageApplier(target.range, null, new long[0], (disk, block, address) -> {});
+                PageEncoder encoder = new PageEncoder(
+                        source.range,
+                        null,
+                        Blake3::hashPages,
+                        PageCompression.LINES,
+                        PageEncoder.MAX_FRAME_BYTES,
+                        applier::apply)) {
+            files.forEach(file -> applier.knows(file.range));
+            encoder.targetKnows(known);
+            encoder.pages(all);
+            return encoder.endRound(1, true);
+        }
+    }
+
+    @Test
+    void pagesThatTheTargetHasInAnyFileAtAnyPlaceAreNotSent() throws IOException {
+        RoundCounts counts = send(index(), held);
+        assertEquals(50, counts.sentPages());
+        assertEquals(250, counts.samePages());
+        assertArrayEquals(source.all(), target.all());
+    }
+
+    @Test
+    void theTargetRefusesPagesOfFilesThatItHasNotOrBehindTheirEnds() throws IOException {
+        Path index = index();
+        assertThrows(PageFrameException.class, () -> send(index, held.subList(0, 1)));
+        assertThrows(PageFrameException.class, () -> send(index, List.of(held.get(1), held.get(1))));
+    }
+
+    @Test
+    void anIndexOfAnyBytesSparesNothingAndOneOfAWrongLengthIsRefused() throws IOException {
+        Path index = index();
+        for (int entries : new int[] {1, 2, 3, 1_000}) {
+            byte[] bytes = new byte[24 * entries];
+            assertEquals(0, send(Files.write(index, bytes), held).unchangedPages());
+            random.nextBytes(bytes);
+            assertTrue(send(Files.write(index, bytes), held).sentPages() > 150);
+            assertArrayEquals(source.all(), target.all());
+        }
+        for (int length : new int[] {0, 23, 25}) {
+            Files.write(index, new byte[length]);
+            assertThrows(IOException.class, () -> KnownPages.open(index));
+        }
+    }
+}

@@ -1,0 +1,180 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The memory that VMs had when they moved away, in {@code left/VM.SORT}: most of it need not be sent when they come back, nor what VMs of the
+ * same sort have of it. Nothing is known of these files but what their bytes say, so they are never synced. For any thread.
+ */
+public final class LeftMemories implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
+    private static final Duration LIFE = Duration.ofDays(1);
+    private static final long LOOK_EVERY_MIN = 1;
+    private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
+
+    /** A migration is not over before its copy is written. */
+    private static final int LARGEST_MIB = 4096;
+
+    /** They take at most this part of the room that is free. */
+    private static final int PART = 10;
+
+    private static final int MOST_OF_OTHERS = 2;
+
+    /** The sort of a VM whose memory is for no other, and that gets none of another's. */
+    private static final String ALONE = "alone";
+
+    private final Path folder;
+    private final Catalog catalog;
+    private final LocalVmHost host;
+    private volatile boolean closed;
+
+    /** Those of the host with that data folder. */
+    public LeftMemories(Path data, Catalog catalog, LocalVmHost host) {
+        this.folder = data.resolve("left");
+        this.catalog = catalog;
+        this.host = host;
+        tidyLater();
+    }
+
+    private static String sort(ResolvedSpec vm) {
+        boolean secret = vm.workload() != null && !vm.workload().secrets().isEmpty();
+        if (vm.strict() || secret || vm.extras().mounts()) {
+            return ALONE;
+        }
+        return vm.disks().isEmpty() ? "bare" : vm.disks().get(0).origin();
+    }
+
+    /** Keeps that of a machine that stands still for good, if there is room. Never fails. */
+    public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
+        Path written = host.folder(vm.name()).resolve("left");
+        return host.get(() -> vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= room())
+                .thenCompose(fits -> !fits
+                        ? CompletableFuture.completedStage(null)
+                        : machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
+                                .thenCompose(done -> host.get(() -> enter(written.resolve(BaseExport.MEMORY), vm))))
+                .exceptionally(failure -> {
+                    LOG.info("the memory of VM {} is not kept for its way back: {}", vm.name(), Causes.text(failure));
+                    return null;
+                });
+    }
+
+    private synchronized Path enter(Path written, ResolvedSpec vm) throws IOException {
+        // A worker has made it, and may have made anything.
+        if (!Files.isRegularFile(written, LinkOption.NOFOLLOW_LINKS)
+                || Files.size(written) != (long) vm.memoryMib() << 20) {
+            throw new IOException("its worker wrote something else");
+        }
+        Path kept = Files.move(written, file(vm), StandardCopyOption.ATOMIC_MOVE);
+        tidy();
+        return kept;
+    }
+
+    private Path file(ResolvedSpec vm) {
+        return folder.resolve(vm.name() + "." + sort(vm));
+    }
+
+    private long room() throws IOException {
+        return Files.getFileStore(Files.createDirectories(folder)).getUsableSpace() / PART;
+    }
+
+    /**
+     * The files that likely have pages of a VM which is to come here, where its worker may read them: its own of before, else those of
+     * others of its sort and what they were saved as. Blocks.
+     *
+     * @param links takes links to those that may be replaced or deleted meanwhile; in the VM's folder
+     */
+    public synchronized List<Path> like(ResolvedSpec vm, Path links) throws IOException {
+        List<Path> found = new ArrayList<>();
+        if (Files.exists(file(vm))) {
+            return List.of(Files.createLink(links.resolve("own"), file(vm)));
+        }
+        if (sort(vm).equals(ALONE)) {
+            return found;
+        }
+        for (Path other : newestFirst()) {
+            if (found.size() < MOST_OF_OTHERS && other.getFileName().toString().endsWith("." + sort(vm))) {
+                found.add(Files.createLink(links.resolve("other-" + found.size()), other));
+            }
+        }
+        Picture picture = catalog.now();
+        Stream.concat(picture.all(Kind.SNAPSHOTS).values().stream(), picture.all(Kind.BOOTS).values().stream())
+                .sorted(Comparator.comparing(SnapshotEntry::made).reversed())
+                .map(SnapshotEntry::spec)
+                .filter(saved -> saved.memory() != null
+                        && !saved.memory().equals(vm.memory())
+                        && sort(saved).equals(sort(vm)))
+                .map(host::memoryFile)
+                .filter(Files::exists)
+                .limit(MOST_OF_OTHERS - found.size())
+                .forEach(found::add);
+        return found;
+    }
+
+    private List<Path> newestFirst() throws IOException {
+        try (Stream<Path> all = Files.list(Files.createDirectories(folder))) {
+            return all.sorted(Comparator.comparingLong(
+                            (Path file) -> -file.toFile().lastModified()))
+                    .toList();
+        }
+    }
+
+    /** Deletes those that are old, have no room, or are of VMs that were removed. */
+    synchronized void tidy() throws IOException {
+        long room = room();
+        for (Path file : newestFirst()) {
+            String vm = file.getFileName().toString().split("\\.", 2)[0];
+            boolean old = Files.getLastModifiedTime(file).toInstant().plus(LIFE).isBefore(Instant.now());
+            if (old
+                    || Files.size(file) > room
+                    || catalog.now().find(Kind.VMS, vm).isEmpty()) {
+                Files.delete(file);
+            } else {
+                room -= Files.size(file);
+            }
+        }
+    }
+
+    private void tidyLater() {
+        CompletableFuture.delayedExecutor(LOOK_EVERY_MIN, TimeUnit.MINUTES).execute(() -> {
+            if (closed) {
+                return;
+            }
+            try {
+                tidy();
+            } catch (IOException | RuntimeException e) {
+                LOG.warn("memory of VMs that have moved is left in {}: {}", folder, e.toString());
+            }
+            tidyLater();
+        });
+    }
+
+    /** Looks after them no more. */
+    @Override
+    public void close() {
+        closed = true;
+    }
+}
