@@ -115,6 +115,15 @@ class UpkeepTest {
         assertTrue(sent("like", "node-2") < unknown / 10, "another VM's equal pages");
         assertTrue(sent("apart", "node-2") > 16 << 20, "a strict VM gets nothing of others");
         operator.out("deployment rm --force moves");
+        operator.with("deploy", file("moves", "", "name: apart, isolation: strict" + filled + " rate_mibs=0"))
+                .ok();
+        works("apart", "node-1");
+        sent("apart", "node-2");
+        try (Stream<Path> left =
+                Files.list(cluster.nodes().member("node-1").data().resolve("left"))) {
+            assertEquals(1, left.count(), "what removed VMs have left is gone, also that of one of the same name");
+        }
+        operator.out("deployment rm --force moves");
 
         operator.with(
                         "deploy",

@@ -126,7 +126,7 @@ final class StateCommand implements Callable<Integer> {
                     took.time(AT_ONCE, () -> goal.commands().forEach(type));
                 } else if (goal.equals(branch)) {
                     ProcessTable.inFolder("qemu-system", node.vmFolder("next"))
-                            .forEach(pid -> took.add(OF_QEMU, ProcessTable.cpuMs(pid)));
+                            .forEach(pid -> took.add(OF_QEMU, (double) ProcessTable.cpuMs(pid)));
                 }
                 type.accept("rm --force next");
             }

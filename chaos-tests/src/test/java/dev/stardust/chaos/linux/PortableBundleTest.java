@@ -6,8 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.bundle.BundleContents;
+import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleWriter;
+import dev.stardust.vm.bundle.ChunkBatch;
+import dev.stardust.vm.bundle.PackedVm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -74,7 +80,8 @@ class PortableBundleTest {
     void aRunningVmGoesOnInAnotherClusterAsAnother() throws Exception {
         String file = folder.resolve("shop.smolmachine").toString();
         String key = folder.resolve("alice").toString();
-        pair.run("-d", "--memory", "128MiB", "--name", "shop", "busybox", "sh", "-c", COUNT)
+        String port = PortableNodes.freePort() + ":80";
+        pair.run("-d", "--memory", "128MiB", "-p", port, "--name", "shop", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.awaitReady("shop");
         pair.shell("shop", "echo goods >/root/state");
@@ -84,11 +91,18 @@ class PortableBundleTest {
         here("pack", "shop", "-o", file, "--with-state", "--sign", key).ok();
 
         assertTrue(here("snapshot", "ls", "-q").ok().out().isEmpty(), "nothing is kept of it");
+        String shown = here("bundle", "inspect", file).ok().out();
+        assertTrue(shown.contains("memory and disks") && shown.contains("ran with    -p " + port), shown);
+        assertTrue(here("bundle", "verify", file, "--signers", key + ".pub")
+                .ok()
+                .out()
+                .contains("whole, signed by alice"));
         there("run", file, "--trusted-only").refused(REFUSED, "does not trust", "trusted-signers");
         Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"), StandardCopyOption.REPLACE_EXISTING);
         Cli.Answer run =
                 there("run", file, "--trusted-only", "--name", "branch").ok();
         assertTrue(run.err().contains("signed by alice"), run.toString());
+        assertEquals("", there("port", "branch").ok().out(), "a file opens no port of a host");
         int on = Integer.parseInt(shellThere("branch", "cat /tmp/count").strip());
         assertTrue(on >= counted, on + " is before " + counted);
         assertEquals("goods\nbranch\n", shellThere("branch", "cat /root/state; hostname"));
@@ -105,6 +119,46 @@ class PortableBundleTest {
         assertNotEquals(once, shellThere("branch", id), "another of the same name");
         there("rm", "--force", "branch").ok();
         pair.remove("shop");
+    }
+
+    @Test
+    void memoryThatDoesNotFitIsLeftForABootAndThatIsTold() throws Exception {
+        Path file = folder.resolve("unfit.smolmachine");
+        Path password = Files.writeString(folder.resolve("password"), "open sesame\n");
+        pair.run("-d", "--memory", "128MiB", "--name", "unfit", "busybox", "sleep", "1000")
+                .ok();
+        pair.shell("unfit", "echo goods >/root/state; sync; echo lost >/tmp/memory");
+        here(
+                        "pack",
+                        "unfit",
+                        "-o",
+                        file.toString(),
+                        "--encrypt",
+                        "--password-file",
+                        password.toString(),
+                        "--level",
+                        "1")
+                .ok();
+        pair.remove("unfit");
+
+        // No machine of two CPUs takes the state of one.
+        Path other = folder.resolve("other.smolmachine");
+        char[] word = "open sesame".toCharArray();
+        try (BundleFile bundle = BundleFile.open(file)) {
+            BundleContents contents = bundle.contents(bundle.key(word));
+            PackedVm vm = PackedVm.ofJson(contents.vm().json().replace("\"count\":1", "\"count\":2"), file);
+            BundleWriter.write(
+                    other,
+                    vm,
+                    ids -> ChunkBatch.answer(ChunkBatch.asked(ids), contents),
+                    new BundleWriter.Options(1, word, null),
+                    Progress.NONE);
+        }
+        there("run", other.toString(), "--password-file", password.toString()).ok();
+        assertEquals("goods\n2\n", shellThere("unfit", "cat /root/state; nproc; [ ! -e /tmp/memory ]"));
+        String told = there("ps").ok().out();
+        assertTrue(told.contains("it was started from its disks, without the memory"), told);
+        there("rm", "--force", "unfit").ok();
     }
 
     @Test

@@ -101,6 +101,15 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         return all.toArray(String[]::new);
     }
 
+    /** The name of an image of Debian with Redis, which is made when it is first asked for. */
+    String debian() throws Exception {
+        if (!images().contains("debian")) {
+            cli.runLong("image", "build", "debian", "--size", "512MiB", "--packages", "redis-server")
+                    .ok();
+        }
+        return "debian";
+    }
+
     /** Runs a shell's script in a guest; it must go well. */
     String shell(String vm, String script) throws Exception {
         return cli.run("exec", vm, "sh", "-c", script).ok().out();

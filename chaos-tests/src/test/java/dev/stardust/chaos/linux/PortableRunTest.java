@@ -50,9 +50,9 @@ class PortableRunTest {
     @Test
     @Timeout(900)
     void aShellOfDebianAtATerminalIsTypedAtInterruptedAndGivesItsCode() throws Exception {
-        pair.cli().runLong("image", "build", "debian", "--size", "512MiB").ok();
+
         List<String> command =
-                Cli.command(List.of(), PortableNodes.runWords("--rm", "-it", "--name", "shell", "debian", "bash"));
+                Cli.command(List.of(), PortableNodes.runWords("--rm", "-it", "--name", "shell", pair.debian(), "bash"));
         String line = Stream.concat(
                         Stream.of("stty cols 91 rows 33; exec"),
                         command.stream().map(word -> "'" + word + "'"))

@@ -9,7 +9,9 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -55,7 +57,10 @@ class PortableSnapshotTest {
     @Test
     void aVmGoesBackToWhatItWasAndLosesNothingByThat() throws Exception {
         runCounting("shop");
-        pair.shell("shop", "echo good >/root/state; sync; echo early >/tmp/memory");
+        pair.shell(
+                "shop",
+                "echo good >/root/state; sync; echo early >/tmp/memory; mkdir -p /etc/stardust; cd /etc/stardust;"
+                        + " printf '#!/bin/sh\\necho $1 >/tmp/hook' >resumed; chmod +x resumed");
         int counted = count("shop");
         assertEquals(
                 "shop-1\n",
@@ -71,6 +76,7 @@ class PortableSnapshotTest {
         assertEquals("shop is as it was at shop-1; how it was before is kept as shop-2\n", said);
         assertEquals("good\nearly\nshop\n", pair.shell("shop", "cat /root/state /tmp/memory; hostname"));
         assertTrue(count("shop") >= counted, "it counts on from where it was");
+        assertEquals("restored\n", pair.shell("shop", "until grep . /tmp/hook 2>/dev/null; do sleep 0.1; done"));
         pair.cli().run("snapshot", "restore", "shop", "shop-2").ok();
         assertEquals("bad\nlate\n", pair.shell("shop", "cat /root/state /tmp/memory"), "what it was in between");
 
@@ -126,7 +132,13 @@ class PortableSnapshotTest {
                         COUNT)
                 .ok();
         pair.awaitReady("first");
-        pair.shell("first", "echo of all >/root/shared");
+        pair.shell(
+                "first",
+                """
+                echo of all >/root/shared; mkdir /etc/ssh; echo first >/etc/ssh/ssh_host_ed25519_key
+                echo '#!/bin/sh
+                cat /proc/sys/kernel/random/uuid >/etc/ssh/ssh_host_ed25519_key' >/bin/ssh-keygen; chmod +x /bin/ssh-keygen
+                """);
         int counted = count("first");
 
         pair.cli().run("clone", "first", "--count", "2").ok();
@@ -135,15 +147,17 @@ class PortableSnapshotTest {
                 .ok();
 
         List<String> copies = List.of("first-clone-1", "first-clone-2", "far");
-        String asked = "cat /root/shared; hostname; echo id $(cat /etc/machine-id); head -c 16 /dev/urandom | md5sum";
-        List<String> first = pair.shell("first", asked).lines().toList();
+        String asked = "cat /root/shared; hostname; echo id $(cat /etc/machine-id); head -c 16 /dev/urandom | md5sum;"
+                + " until grep . /etc/ssh/ssh_host_ed25519_key 2>/dev/null; do sleep 0.1; done";
+        Set<String> seen = new HashSet<>(pair.shell("first", asked).lines().toList());
         for (String copy : copies) {
             pair.awaitReady(copy);
             List<String> told = pair.shell(copy, asked).lines().toList();
             assertEquals("of all", told.get(0));
             assertEquals(copy, told.get(1), "its name");
-            assertNotEquals(first.get(2), told.get(2), "its machine id");
-            assertNotEquals(first.get(3), told.get(3), "its random numbers");
+            assertTrue(seen.add(told.get(2)), "its machine id");
+            assertTrue(seen.add(told.get(3)), "its random numbers");
+            assertTrue(seen.add(told.get(4)), "its SSH host key");
             assertTrue(count(copy) >= counted, "its programs go on");
             pair.shell(copy, "echo own >/root/shared");
         }
@@ -293,6 +307,16 @@ class PortableSnapshotTest {
         assertRefused(3, "no VM none", "snapshot", "create", "none");
         assertRefused(2, "which has 128 MiB of memory", "run", "--name", "x", "--from", "keep", "--memory", "64M");
         assertRefused(2, "whose networks are nat", "run", "--name", "x", "--from", "keep", "--net", "bridge:br9");
+
+        pair.cli()
+                .run("snapshot", "create", "one", "--name", "root", "--type", "full")
+                .ok();
+        assertTrue(pair.cli().run("snapshot", "ls").ok().out().contains("\nroot "), "it begins a tree");
+        String said = pair.cli()
+                .run("snapshot", "restore", "--forget", "one", "part")
+                .ok()
+                .out();
+        assertTrue(said.contains("devices cannot go on without the memory"), said);
     }
 
     private static void assertRefused(int code, String words, String... command) throws Exception {

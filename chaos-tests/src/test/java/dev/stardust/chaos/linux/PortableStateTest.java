@@ -28,22 +28,25 @@ class PortableStateTest {
     private static final long SEED = 18;
 
     /**
-     * A store of 16 keys on the disk, always at work. Its memory knows what each key must hold, so it ends when memory and disk are
-     * not of one moment.
+     * Redis, which syncs each write to its log, and a client that counts up 16 keys. Now and then Redis forgets all and reads its log from
+     * the disk, past the cache. The client knows what each key must hold, so it ends when memory and disk are not of one moment.
      */
     private static final String STORE =
             """
-            mkdir /root/keys; cd /root/keys; n=0
-            while :; do
-              key=$((n % 16))
-              [ $n -lt 16 ] || { read value <$key; [ "$value" = $((n - 16)) ]; } || exit 9
-              echo $n >$key
-              [ $key != 15 ] || { sync; echo 1 >/proc/sys/vm/drop_caches; : >/tmp/checked; sleep 0.1; }
-              n=$((n + 1))
+            redis-server --dir /root --appendonly yes --appendfsync always --save '' --enable-debug-command yes --loglevel warning &
+            until exec 3<>/dev/tcp/127.0.0.1/6379; do sleep 0.2; done 2>/dev/null
+            ask() { printf '%s\\r\\n' "$1" >&3; read -r said <&3; [ "${said%?}" = "$2" ] || { echo "$1: $said, not $2"; exit 9; }; }
+            for ((n = 0; ; n++)); do
+              ask "INCR key$((n % 16))" ":$((n / 16 + 1))"
+              if ((n % 16 == 15)); then
+                dd if=/root/appendonlydir/appendonly.aof.1.incr.aof iflag=nocache count=0 status=none || exit 8
+                ask 'DEBUG LOADAOF' +OK
+                : >/tmp/checked
+              fi
             done
             """;
 
-    /** Ends once the store has read all its keys from the disk. */
+    /** Ends once the store has read all its keys from the disk, and was asked for each since. */
     private static final String CHECKED =
             "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
 
@@ -55,19 +58,20 @@ class PortableStateTest {
     }
 
     @Test
-    @Timeout(600)
+    @Timeout(900)
     void aBusyStoreIsRightWhicheverSnapshotsAreMadeRemovedAndGoneOnFrom(PortableNodes pair) throws Exception {
         saveAndGoOn(pair, 10);
     }
 
     private static void saveAndGoOn(PortableNodes pair, int rounds) throws Exception {
         Cli cli = pair.cli();
-        pair.run("-d", "--memory", "128MiB", "--name", "keys", "busybox", "sh", "-c", STORE)
+        pair.run("-d", "--memory", "160MiB", "--name", "keys", pair.debian(), "bash", "-c", STORE)
                 .ok();
         Random random = new Random(SEED);
         Map<String, String> histories = new TreeMap<>();
         Set<String> chances = new HashSet<>();
         String history = "";
+        pair.shell("keys", CHECKED + "true");
         String read = CHECKED + "cmp /root/history /tmp/history && cat /root/history";
         for (int round = 0; round < rounds; round++) {
             pair.shell("keys", "echo " + round + " | tee -a /root/history /tmp/history");

@@ -1,6 +1,7 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.Attempt;
@@ -23,6 +24,7 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -118,6 +121,9 @@ public final class HostDriver implements WorkerDriver {
             if (command instanceof WorkerCommand.Round c) {
                 return machine(c.attempt())
                         .request(MigrationOps.SEND_ROUND, new MigrationOps.Round(c.round(), c.slowing()), LONG)
+                        .exceptionally(failure -> {
+                            throw unslowed(failure, c);
+                        })
                         .thenApply(HostDriver::round);
             }
             if (command instanceof WorkerCommand.PauseAndFinal c) {
@@ -147,6 +153,16 @@ public final class HostDriver implements WorkerDriver {
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
+    }
+
+    private static RuntimeException unslowed(Throwable failure, WorkerCommand.Round round) {
+        boolean unknown =
+                Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.BAD_REQUEST;
+        return round.slowing() != null && unknown
+                ? new IllegalStateException(
+                        "not converging, and its worker slows no guest: raise --max-downtime, or restart the VM once, which an older Stardust started",
+                        failure)
+                : new CompletionException(Causes.of(failure));
     }
 
     /** What the worker and the files say, not what this process remembers. */
@@ -247,7 +263,7 @@ public final class HostDriver implements WorkerDriver {
                 .thenCompose(saved -> withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
                 .thenCompose(machine -> takeIn(record, machine).thenCompose(in -> offers.map(
-                                pages -> pages.receive(record.spec(), known -> receive(machine, known)))
+                                pages -> pages.receive(record.spec(), machine, known -> receive(machine, known)))
                         .orElseGet(() -> receive(machine, List.of()))))
                 .thenApply(WorkerResult.Session::new);
     }

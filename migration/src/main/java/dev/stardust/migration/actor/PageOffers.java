@@ -14,7 +14,6 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.LeftMemories;
-import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.FileTree;
@@ -37,9 +36,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A host's part in sparing migrations the pages that their target has. The target puts an index of them into the ring and names that beside
- * its session; the source hands it to its worker. Whatever goes wrong here, pages are sent.
+ * its session; the source hands it to its worker. Whatever goes wrong here, pages are sent. Its files lie in the worker's own
+ * folder, out of reach of the VM's QEMU, which could else ask for other VMs' pages.
  */
-public record PageOffers(LeftMemories left, LocalVmHost host, Supplier<RingTier> ring, Executor blocking) {
+public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor blocking) {
     private static final Logger LOG = LoggerFactory.getLogger(PageOffers.class);
     private static final Duration QUICK = Duration.ofSeconds(15);
 
@@ -55,15 +55,21 @@ public record PageOffers(LeftMemories left, LocalVmHost host, Supplier<RingTier>
     private record Offer(List<String> files, String index) {}
 
     /** Target: has a stream opened that may name pages of these files, and gives its session with their index. */
-    CompletionStage<String> receive(ResolvedSpec vm, Function<List<String>, CompletionStage<String>> open) {
-        Path folder = host.folder(vm.name()).resolve("known");
-        return patiently(vm.name(), NONE, () -> offer(vm, folder)).thenCompose(offer -> open.apply(offer.files())
-                .whenCompleteAsync((session, failure) -> delete(folder), blocking)
-                .thenApply(session -> offer.index() == null
-                        ? session
-                        : Json.read(session, ObjectNode.class)
-                                .put(FIELD, offer.index())
-                                .toString()));
+    CompletionStage<String> receive(
+            ResolvedSpec vm, RemoteMachine machine, Function<List<String>, CompletionStage<String>> open) {
+        Path folder = folder(machine);
+        return patiently(vm.name(), folder, NONE, () -> offer(vm, folder))
+                .thenCompose(offer -> open.apply(offer.files())
+                        .whenCompleteAsync((session, failure) -> delete(folder), blocking)
+                        .thenApply(session -> offer.index() == null
+                                ? session
+                                : Json.read(session, ObjectNode.class)
+                                        .put(FIELD, offer.index())
+                                        .toString()));
+    }
+
+    private static Path folder(RemoteMachine machine) {
+        return machine.workerFolder().resolve("known-" + UUID.randomUUID());
     }
 
     private Offer offer(ResolvedSpec vm, Path folder) throws IOException {
@@ -88,8 +94,8 @@ public record PageOffers(LeftMemories left, LocalVmHost host, Supplier<RingTier>
         if (root.isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
-        Path folder = host.folder(machine.name()).resolve("known-" + UUID.randomUUID());
-        return patiently(machine.name(), null, () -> fetch(ChunkId.ofHex(root), folder))
+        Path folder = folder(machine);
+        return patiently(machine.name(), folder, null, () -> fetch(ChunkId.ofHex(root), folder))
                 .thenCompose(index -> index == null
                         ? CompletableFuture.completedStage(null)
                         : machine.request(MigrationOps.SEND_KNOWN, new MigrationOps.Known(index.toString()), QUICK)
@@ -111,21 +117,21 @@ public record PageOffers(LeftMemories left, LocalVmHost host, Supplier<RingTier>
         T get() throws IOException;
     }
 
-    private <T> CompletionStage<T> patiently(String vm, T otherwise, Work<T> work) {
-        return CompletableFuture.supplyAsync(
-                        () -> {
-                            try {
-                                return work.get();
-                            } catch (IOException e) {
-                                throw new UncheckedIOException(e.getMessage(), e);
-                            }
-                        },
-                        blocking)
-                .orTimeout(PATIENCE_S, TimeUnit.SECONDS)
-                .exceptionally(failure -> {
-                    LOG.info("VM {} is sent whatever its target has of it: {}", vm, Causes.text(failure));
-                    return otherwise;
-                });
+    private <T> CompletionStage<T> patiently(String vm, Path folder, T otherwise, Work<T> work) {
+        CompletableFuture<T> working = CompletableFuture.supplyAsync(
+                () -> {
+                    try {
+                        return work.get();
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e.getMessage(), e);
+                    }
+                },
+                blocking);
+        return working.copy().orTimeout(PATIENCE_S, TimeUnit.SECONDS).exceptionally(failure -> {
+            LOG.info("VM {} is sent whatever its target has of it: {}", vm, Causes.text(failure));
+            var unused = working.whenCompleteAsync((late, failed) -> delete(folder), blocking);
+            return otherwise;
+        });
     }
 
     private static void delete(Path folder) {

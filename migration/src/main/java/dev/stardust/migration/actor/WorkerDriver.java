@@ -21,5 +21,7 @@ public interface WorkerDriver {
     }
 
     /** Has the rounds of a migration that is sending go no faster than that. */
-    CompletionStage<?> pace(Attempt attempt, int mibPerSecond);
+    default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
+        return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
+    }
 }

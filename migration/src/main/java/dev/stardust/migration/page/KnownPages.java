@@ -94,7 +94,8 @@ public final class KnownPages implements AutoCloseable {
         DirtyBitmap data = DirtyBitmap.forBytes(bytes);
         int written = 0;
         int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
-        try (MappedMemory mapped = MappedMemory.readOnly(fd, bytes)) {
+        // Not mapped: a worker that cut it short would end this process by a signal.
+        try (MappedMemory batch = MappedMemory.anonymous((long) BATCH * Pages.SIZE)) {
             TouchedPages.ofFile(fd, bytes, data);
             long page = data.nextSet(0);
             while (page >= 0 && written < most) {
@@ -104,7 +105,11 @@ public final class KnownPages implements AutoCloseable {
                         && data.get(page + count)) {
                     count++;
                 }
-                hasher.hash(mapped.address() + page * Pages.SIZE, count, BufferUtil.address(hashes));
+                long length = (long) count * Pages.SIZE;
+                if (Libc.C.pread(fd, batch.address(), length, page * Pages.SIZE) != length) {
+                    throw new IOException(file + " cannot be read");
+                }
+                hasher.hash(batch.address(), count, BufferUtil.address(hashes));
                 for (int i = 0; i < count; i++) {
                     hashes.get(i * PageHasher.HASH_BYTES, entry.array(), 0, HASH_BYTES);
                     out.write(entry.putInt(HASH_BYTES, number)

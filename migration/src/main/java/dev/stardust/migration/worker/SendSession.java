@@ -23,12 +23,16 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The source's end of one stream. Its work is done in order on a thread of its own. After a failure it lets go of
  * everything, so that the target notices, and every later order fails alike.
  */
 final class SendSession {
+    private static final Logger LOG = LoggerFactory.getLogger(SendSession.class);
+
     /** Fits Aeron's terms of 1 MiB, which carry messages of up to an eighth. */
     private static final int FRAME_BYTES = 120 << 10;
 
@@ -112,7 +116,11 @@ final class SendSession {
 
     synchronized CompletableFuture<Void> know(Path index) {
         return submit("reading what the target of VM " + vm.name() + " has", () -> {
-            encoder.targetKnows(resources.add(KnownPages.open(index)));
+            try {
+                encoder.targetKnows(resources.add(KnownPages.open(index)));
+            } catch (IOException e) {
+                LOG.info("VM {} is sent whatever its target has of it: {}", vm.name(), e.getMessage());
+            }
             return null;
         });
     }

@@ -85,6 +85,9 @@ final class BundleCommand {
             out.println("machine     " + packed.size());
             out.println("secrets     "
                     + (packed.secrets().isEmpty() ? "none" : Printable.of(String.join(", ", packed.secrets()))));
+            if (packed.wants() != null) {
+                out.println("ran with    " + Printable.of(packed.wants().options()));
+            }
             out.println("chunks      " + contents.count() + ", " + Units.bytes(contents.rawBytes()) + " unpacked");
             out.println("encrypted   " + (bundle.isEncrypted() ? "yes" : "no"));
             out.println("signed by   " + words(bundle, signer));

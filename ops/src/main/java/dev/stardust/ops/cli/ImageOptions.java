@@ -78,12 +78,12 @@ final class ImageOptions {
 
     /** Refuses these where no image is started. */
     void requireNone() {
-        requireNoneBut(secrets.isEmpty());
+        requireNoneBut(secrets.isEmpty() && volumes.isEmpty());
     }
 
-    /** Refuses all but {@code -p}, {@code -d}, which such a VM is anyway, and {@code --secret} if that goes. */
-    void requireNoneBut(boolean secret) {
-        if (command.given() || guest.given() || remove || !secret || !volumes.isEmpty()) {
+    /** Refuses all but {@code -p}, {@code -d}, which such a VM is anyway, and {@code --secret} and {@code -v} if these go. */
+    void requireNoneBut(boolean mounts) {
+        if (command.given() || guest.given() || remove || !mounts) {
             throw new CliException(
                     CliException.USAGE,
                     "-i, -t, -e, -w, -u, --rm, --secret, -v and what says how its guest is (--entrypoint, --hostname,"
@@ -99,15 +99,19 @@ final class ImageOptions {
         if (remove) {
             vm.put("remove", true);
         }
-        if (!volumes.isEmpty()) {
-            vm.put("volumes", volumes.stream().map(VolumeMountOption::parse).toList());
-        }
+        addVolumesTo(vm);
         command.addTo(vm);
         if (command.terminal()) {
             vm.put("tty", true);
         }
         if (!secrets.isEmpty()) {
             vm.put("secrets", secrets());
+        }
+    }
+
+    void addVolumesTo(Map<String, Object> vm) {
+        if (!volumes.isEmpty()) {
+            vm.put("volumes", volumes.stream().map(VolumeMountOption::parse).toList());
         }
     }
 

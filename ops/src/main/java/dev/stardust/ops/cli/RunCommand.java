@@ -259,7 +259,11 @@ final class RunCommand implements Callable<Integer> {
         ofImage.requireNoneBut(true);
         Map<String, Object> vm = common(false);
 
-        Consumer<ApiClient> start = client -> print(bundle.run(client, word, vm, ofImage.secrets()));
+        ofImage.addVolumesTo(vm);
+        Consumer<ApiClient> start = client -> {
+            FolderHost.choose(client, vm);
+            print(bundle.run(client, word, vm, ofImage.secrets()));
+        };
         if (alone || !node.isKnown()) {
             bundle.look(word);
             new PassingNode(spec.commandLine().getErr()).serve(start);

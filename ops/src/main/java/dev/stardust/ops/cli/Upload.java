@@ -93,6 +93,9 @@ final class Upload {
             String name = file.toAbsolutePath().normalize().getFileName().toString();
             State found =
                     client.ask(Uploads.BEGIN, new Uploads.File(name, real.toString(), FileMark.of(real), null, 0));
+            if (found.upload() != null && found.offset() == 0) {
+                client.ask(Uploads.REMOVE, null, found.upload()); // Nothing may ever be sent.
+            }
             return found.upload() == null ? Optional.of(found.path()) : Optional.empty();
         } catch (IOException | CliException e) {
             return Optional.empty();

@@ -238,7 +238,7 @@ public final class Member implements AutoCloseable {
         vmHost = opening(new LocalVmHost(data, ringTier, disks, lazy, workers, network, hypervisors, boots, blocking));
         saver = new ChunkBaseSaver(data, chunks, vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
-        leftMemories = opening(new LeftMemories(data, catalog, vmHost));
+        leftMemories = opening(new LeftMemories(data, registry, catalog, vmHost));
         Replicas replicas =
                 opening(new Replicas(identity.hostId(), catalog, chunks, vmHost, saver, temporary(settings)));
         machineEvents.onOutbox(replicas::look);
@@ -539,7 +539,7 @@ public final class Member implements AutoCloseable {
                         workers,
                         host)
                 .sealing(credentials != null)
-                .sparing(new PageOffers(leftMemories, vmHost, chunks::tier, blocking))
+                .sparing(new PageOffers(leftMemories, chunks::tier, blocking))
                 .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
         return Migrations.create(
                 identity.hostId(),

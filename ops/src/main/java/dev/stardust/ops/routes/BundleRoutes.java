@@ -38,6 +38,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -94,7 +95,7 @@ final class BundleRoutes {
             String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
             // Disks alone are to be whole without the memory that goes with them.
             return member.snapshots()
-                    .keep(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
+                    .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
                     .thenApply(saved -> contents(request, saved.spec(), made));
         });
     }
@@ -140,13 +141,21 @@ final class BundleRoutes {
                                 file.signer(),
                                 known == null ? null : known.name(),
                                 vm.vm().name(),
-                                goesOn(vm, picture)
-                                        ? List.of()
-                                        : List.of("its memory stays unused, since no host here has "
-                                                + vm.vm().hypervisor().label()
-                                                + ": it boots from its disks"));
+                                notes(vm, picture));
                     }
                 }));
+    }
+
+    private static List<String> notes(PackedVm vm, Picture picture) {
+        List<String> notes = new ArrayList<>();
+        if (!goesOn(vm, picture)) {
+            notes.add("its memory stays unused, since no host here has "
+                    + vm.vm().hypervisor().label() + ": it boots from its disks");
+        }
+        if (vm.wants() != null) {
+            notes.add("it ran with " + vm.wants().options() + ", and has only what it is given here");
+        }
+        return notes;
     }
 
     /** It may take long, and keeps none of the threads that VMs are started by. */

@@ -94,6 +94,12 @@ public final class SnapshotDesk {
 
     /** Has its host keep a VM as it is now; nothing names that yet. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
+        picture.find(Kind.VMS, vm).ifPresent(entry -> entry.spec().requireNoFolders());
+        return keepToPack(picture, vm, how);
+    }
+
+    /** The same, also of a VM at rest that has folders of its host, which a bundle leaves out. */
+    public CompletionStage<BaseSaver.Saved> keepToPack(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
         return this.<BaseSaver.Saved>ask(
                         picture,

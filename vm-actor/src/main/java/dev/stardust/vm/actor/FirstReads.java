@@ -3,19 +3,26 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -25,6 +32,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,6 +51,7 @@ public final class FirstReads {
     private final long watchMs;
     private final Executor blocking;
     private final Map<ChunkId, Set<Integer>> watched = new ConcurrentHashMap<>();
+    private final Set<ChunkId> prefetching = ConcurrentHashMap.newKeySet();
 
     /**
      * Nothing is watched yet.
@@ -84,6 +94,54 @@ public final class FirstReads {
         }
     }
 
+    /** A VM is placed on this host: what its boot will ask for comes now, side by side, and not piece by piece once its turn has come. Returns at once. */
+    void prefetch(ResolvedSpec vm) {
+        ImageLinux linux = vm.linux();
+        if (linux != null && vm.base() == null) {
+            Stream.of(linux.kernel(), linux.initrd(), linux.modules())
+                    .filter(Objects::nonNull)
+                    .forEach(file -> prefetch(ChunkId.ofHex(file.manifest()), null));
+        }
+        for (ResolvedSpec.Disk disk : vm.disks()) {
+            ChunkId root = ChunkId.ofHex(disk.manifest());
+            registry.now().get(key(root)).ifPresent(known -> prefetch(root, ChunkId.ofHex(known.value())));
+        }
+    }
+
+    /** @param list names the extents that are wanted; null for all */
+    private void prefetch(ChunkId root, ChunkId list) {
+        if (!prefetching.add(root)) {
+            return;
+        }
+        var unused = CompletableFuture.supplyAsync(() -> chunks(root, list), blocking)
+                .thenCompose(ids -> ring.get().bring(ids))
+                .whenComplete((done, failure) -> {
+                    prefetching.remove(root);
+                    if (failure != null) {
+                        LOG.info("{} is not brought ahead: {}", root, Causes.text(failure));
+                    }
+                });
+    }
+
+    private List<ChunkId> chunks(ChunkId root, ChunkId list) {
+        try {
+            Manifest manifest = ManifestStore.read(root, ring.get());
+            return (list == null ? IntStream.range(0, manifest.count()) : IntStream.of(extents(list)))
+                    .filter(extent -> extent >= 0 && extent < manifest.count())
+                    .mapToObj(manifest::id)
+                    .toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private int[] extents(ChunkId list) throws IOException {
+        byte[] numbers = ring.get().fetch(list);
+        int[] extents = new int[numbers.length / Integer.BYTES];
+        ByteBuffer.wrap(numbers).order(ByteOrder.LITTLE_ENDIAN).asIntBuffer().get(extents);
+        return extents;
+    }
+
     /** Machines read these extents of a disk. Returns at once. */
     public void read(ChunkId root, int[] extents) {
         Set<Integer> seen = watched.get(root);
@@ -98,13 +156,7 @@ public final class FirstReads {
 
     private void expect(ChunkId root, ChunkId list, Consumer<int[]> first) {
         try {
-            byte[] numbers = ring.get().fetch(list);
-            int[] extents = new int[numbers.length / Integer.BYTES];
-            ByteBuffer.wrap(numbers)
-                    .order(ByteOrder.LITTLE_ENDIAN)
-                    .asIntBuffer()
-                    .get(extents);
-            first.accept(extents);
+            first.accept(extents(list));
         } catch (IOException e) {
             LOG.info("what is read first of the disk {} is not known here: {}", root, e.getMessage());
         }

@@ -413,7 +413,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             if (machine.isPresent()) {
                 kept.record().spec().requireSavable();
             }
-            kept.record().spec().requireNoFolders();
+
         } catch (ClusterException e) {
             m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
             return this;

@@ -1,14 +1,17 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.Entry;
+import dev.stardust.cluster.registry.Registry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -27,7 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The memory that VMs had when they moved away, in {@code left/VM.SORT}: most of it need not be sent when they come back, nor what VMs of the
+ * The memory that VMs had when they moved away, in {@code left/VM.LIFE.SORT}: most of it need not be sent when they come back, nor what VMs of the
  * same sort have of it. Nothing is known of these files but what their bytes say, so they are never synced. For any thread.
  */
 public final class LeftMemories implements AutoCloseable {
@@ -48,30 +51,48 @@ public final class LeftMemories implements AutoCloseable {
     private static final String ALONE = "alone";
 
     private final Path folder;
+    private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
     private volatile boolean closed;
 
     /** Those of the host with that data folder. */
-    public LeftMemories(Path data, Catalog catalog, LocalVmHost host) {
+    public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
         this.folder = data.resolve("left");
+        this.registry = registry;
         this.catalog = catalog;
         this.host = host;
         tidyLater();
     }
 
+    /** Tells VMs that start the same system. */
     private static String sort(ResolvedSpec vm) {
-        boolean secret = vm.workload() != null && !vm.workload().secrets().isEmpty();
-        if (vm.strict() || secret || vm.extras().mounts()) {
+        if (vm.strict() || vm.extras().mounts() || hasSecrets(vm)) {
             return ALONE;
         }
-        return vm.disks().isEmpty() ? "bare" : vm.disks().get(0).origin();
+        String system = vm.boot().kernel() + "/"
+                + (vm.disks().isEmpty() ? "" : vm.disks().get(0).origin());
+        return Blake3.hash(system.getBytes(StandardCharsets.UTF_8)).hex();
+    }
+
+    /** Their memory stays off the disk, and its hashes, by which a password could be guessed, out of the ring. */
+    private static boolean hasSecrets(ResolvedSpec vm) {
+        return vm.workload() != null && !vm.workload().secrets().isEmpty();
+    }
+
+    /** What the name of a VM's file begins with: that of no other VM of its name, before or after it. */
+    private String life(String vm) {
+        return vm + "."
+                + registry.now()
+                        .get(Kind.VMS.key(vm))
+                        .map(Entry::createRevision)
+                        .orElse(0L) + ".";
     }
 
     /** Keeps that of a machine that stands still for good, if there is room. Never fails. */
     public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
-        return host.get(() -> vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= room())
+        return host.get(() -> !hasSecrets(vm) && vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= room())
                 .thenCompose(fits -> !fits
                         ? CompletableFuture.completedStage(null)
                         : machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
@@ -94,7 +115,7 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     private Path file(ResolvedSpec vm) {
-        return folder.resolve(vm.name() + "." + sort(vm));
+        return folder.resolve(life(vm.name()) + sort(vm));
     }
 
     private long room() throws IOException {
@@ -102,35 +123,32 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     /**
-     * The files that likely have pages of a VM which is to come here, where its worker may read them: its own of before, else those of
-     * others of its sort and what they were saved as. Blocks.
+     * The files that likely have pages of a VM which is to come here: its own of before, else those of others of its sort, and first starts
+     * of its kernel. Blocks.
      *
-     * @param links takes links to those that may be replaced or deleted meanwhile; in the VM's folder
+     * @param links takes links to those that may be replaced or deleted meanwhile
      */
     public synchronized List<Path> like(ResolvedSpec vm, Path links) throws IOException {
-        List<Path> found = new ArrayList<>();
         if (Files.exists(file(vm))) {
             return List.of(Files.createLink(links.resolve("own"), file(vm)));
         }
-        if (sort(vm).equals(ALONE)) {
-            return found;
-        }
-        for (Path other : newestFirst()) {
+        List<Path> found = new ArrayList<>();
+        for (Path other : sort(vm).equals(ALONE) ? List.<Path>of() : newestFirst()) {
             if (found.size() < MOST_OF_OTHERS && other.getFileName().toString().endsWith("." + sort(vm))) {
                 found.add(Files.createLink(links.resolve("other-" + found.size()), other));
             }
         }
-        Picture picture = catalog.now();
-        Stream.concat(picture.all(Kind.SNAPSHOTS).values().stream(), picture.all(Kind.BOOTS).values().stream())
-                .sorted(Comparator.comparing(SnapshotEntry::made).reversed())
-                .map(SnapshotEntry::spec)
-                .filter(saved -> saved.memory() != null
-                        && !saved.memory().equals(vm.memory())
-                        && sort(saved).equals(sort(vm)))
-                .map(host::memoryFile)
-                .filter(Files::exists)
-                .limit(MOST_OF_OTHERS - found.size())
-                .forEach(found::add);
+        if (vm.memory() == null && vm.linux() != null) {
+            // Not by a link, through which its worker could write to them. They hold nothing of anybody.
+            catalog.now().all(Kind.BOOTS).values().stream()
+                    .map(SnapshotEntry::spec)
+                    .filter(boot -> boot.linux() != null
+                            && boot.linux().kernel().equals(vm.linux().kernel()))
+                    .map(host::memoryFile)
+                    .filter(file -> file.toFile().setLastModified(System.currentTimeMillis())) // The newest are kept.
+                    .findFirst()
+                    .ifPresent(found::add);
+        }
         return found;
     }
 
@@ -146,11 +164,9 @@ public final class LeftMemories implements AutoCloseable {
     synchronized void tidy() throws IOException {
         long room = room();
         for (Path file : newestFirst()) {
-            String vm = file.getFileName().toString().split("\\.", 2)[0];
+            String name = file.getFileName().toString();
             boolean old = Files.getLastModifiedTime(file).toInstant().plus(LIFE).isBefore(Instant.now());
-            if (old
-                    || Files.size(file) > room
-                    || catalog.now().find(Kind.VMS, vm).isEmpty()) {
+            if (old || Files.size(file) > room || !name.startsWith(life(name.split("\\.", 2)[0]))) {
                 Files.delete(file);
             } else {
                 room -= Files.size(file);

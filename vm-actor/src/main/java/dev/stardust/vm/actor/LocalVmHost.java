@@ -166,8 +166,12 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     @Override
     public CompletionStage<VmRecord> begin(VmRecord record, boolean anew) {
         return care.learn(record, anew)
-                .thenCompose(known -> get(
-                        () -> boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record)));
+                .thenCompose(known -> get(() -> {
+                    VmRecord begun =
+                            boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record);
+                    disks.prefetch(begun.spec());
+                    return begun;
+                }));
     }
 
     @Override
@@ -532,12 +536,15 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return disks.volumes();
     }
 
+    void requireMemoryFile(ResolvedSpec vm) throws IOException {
+        bases.memory(vm);
+    }
+
     Path memoryFile(ResolvedSpec saved) {
         return bases.file(saved);
     }
 
-    /** Has what the worker of a VM takes and makes. */
-    public Path folder(String vm) {
+    Path folder(String vm) {
         return vms.resolve(vm);
     }
 

@@ -87,6 +87,7 @@ final class SpareGuests implements AutoCloseable {
 
     /** The folder itself becomes the VM's, since QEMU is confined to it. Its worker goes on finding it by a link. */
     private Path handOver(String spare, ResolvedSpec vm) throws IOException {
+        host.requireMemoryFile(vm); // Nothing has kept it while no VM went on from it.
         Path from = host.folder(spare);
         Path to = host.folder(vm.name());
         // Takes the place of an empty folder, and of no other.

@@ -58,6 +58,11 @@ public final class VmDisks {
         return volumes;
     }
 
+    /** See {@link FirstReads#prefetch}. */
+    void prefetch(ResolvedSpec spec) {
+        firstReads.prefetch(spec);
+    }
+
     /** Makes those of a VM in its folder, and the volumes that it has. */
     List<DiskFiles> of(ResolvedSpec spec, Path folder) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();

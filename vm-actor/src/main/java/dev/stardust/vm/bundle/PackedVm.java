@@ -1,5 +1,6 @@
 package dev.stardust.vm.bundle;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -10,6 +11,8 @@ import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
@@ -23,6 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -31,8 +35,9 @@ import java.util.stream.Stream;
  *
  * @param made when its moment was, as of ISO 8601
  * @param vm the VM, as the registry has it; secrets by their names alone
+ * @param wants what it had of its host, or null for nothing
  */
-public record PackedVm(String made, ResolvedSpec vm) {
+public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants) {
     private static final int MOST_CPUS = 32;
     private static final int MOST_DISKS = 8;
     private static final int MOST_NETWORKS = 4;
@@ -44,6 +49,42 @@ public record PackedVm(String made, ResolvedSpec vm) {
     private static final long MOST_BOOT_BYTES = 1 << 30;
 
     private static final long MOST_STATE_BYTES = 15 << 20;
+
+    /**
+     * What is told to who runs it, and is given by nobody else.
+     *
+     * @param ports those that led to it
+     * @param folders where in the guest it had folders of its host
+     */
+    public record Wants(List<PortForward> ports, List<String> folders) {
+        public Wants {
+            ports = ports.stream()
+                    .map(port -> new PortForward(port.hostPort(), port.guestPort(), null, port.protocol()))
+                    .toList();
+            folders = List.copyOf(folders);
+            require(folders.stream()
+                    .allMatch(path -> VolumeMount.wrongPath(path).isEmpty()));
+        }
+
+        private static Wants of(ResolvedSpec vm) {
+            List<String> folders =
+                    vm.extras().folders().stream().map(FolderMount::path).toList();
+            return folders.isEmpty() && vm.hostPorts().isEmpty() ? null : new Wants(vm.hostPorts(), folders);
+        }
+
+        /** The options of {@code run} that give it all that. */
+        public String options() {
+            return Stream.concat(
+                            ports.stream().map(port -> "-p " + port),
+                            folders.stream().map(path -> "-v FOLDER:" + path))
+                    .collect(Collectors.joining(" "));
+        }
+    }
+
+    /** One that had nothing of its host. */
+    public PackedVm(String made, ResolvedSpec vm) {
+        this(made, vm, null);
+    }
 
     /**
      * A VM that was saved.
@@ -60,7 +101,7 @@ public record PackedVm(String made, ResolvedSpec vm) {
                     "VM " + saved.name() + " starts a kernel that is a file of its host ("
                             + saved.boot().kernel() + "): only VMs of images are packed, see 'stardust kernel import'");
         }
-        saved.requireSavable();
+        saved.withFolders(List.of()).requireSavable();
         for (VolumeMount volume : saved.extras().volumes()) {
             if (volume.readOnly()) {
                 throw new ClusterException(
@@ -69,7 +110,7 @@ public record PackedVm(String made, ResolvedSpec vm) {
                                 + ", which is its cluster's and not its own: give it one that it may write to, see 'stardust volume clone'");
             }
         }
-        return new PackedVm(made, travelling(saved, disksAlone || saved.memory() == null));
+        return new PackedVm(made, travelling(saved, disksAlone || saved.memory() == null), Wants.of(saved));
     }
 
     private static ResolvedSpec travelling(ResolvedSpec vm, boolean disksAlone) {
@@ -82,7 +123,7 @@ public record PackedVm(String made, ResolvedSpec vm) {
                 vm.networks().stream()
                         .map(nic -> new ResolvedSpec.Nic(null, null, nic.mtu(), nic.limitMbits(), List.of(), null))
                         .toList(),
-                vm.extras(),
+                vm.withFolders(List.of()).extras(),
                 null,
                 disksAlone ? null : vm.memory(),
                 disksAlone ? null : vm.state(),
@@ -130,12 +171,13 @@ public record PackedVm(String made, ResolvedSpec vm) {
                 ? this
                 : new PackedVm(
                         made,
-                        vm.withSystem(vm.disks(), vm.linux(), vm.workload().withSecrets(files)));
+                        vm.withSystem(vm.disks(), vm.linux(), vm.workload().withSecrets(files)),
+                        wants);
     }
 
     /** The same without its memory. */
     public PackedVm disksAlone() {
-        return of(vm, made, true);
+        return new PackedVm(made, of(vm, made, true).vm(), wants);
     }
 
     /** As a bundle has it. */
@@ -152,9 +194,10 @@ public record PackedVm(String made, ResolvedSpec vm) {
         try {
             PackedVm said = Json.read(json, PackedVm.class);
             require(said.vm().name().matches("[a-z0-9-]{1,40}"));
+            said.vm().requireNoFolders();
             PackedVm known = of(said.vm(), Objects.toString(said.made(), ""), false);
             known.requireSound();
-            return known;
+            return new PackedVm(known.made(), known.vm(), said.wants());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
                     "what " + file

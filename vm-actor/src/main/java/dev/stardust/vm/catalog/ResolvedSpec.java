@@ -10,6 +10,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.VmSpec;
@@ -483,12 +484,12 @@ public record ResolvedSpec(
                     ErrorCode.REFUSED,
                     "VM " + name + " has a folder of its host ("
                             + extras.folders().get(0).folder()
-                            + "), which no other host has: it can be neither moved nor kept as a base or snapshot");
+                            + "), which no other host has: it can be neither moved nor kept as a base or snapshot, and is packed only once it is stopped");
         }
     }
 
     /**
-     * Refuses what cannot go on on another host without taking anything along.
+     * Refuses what cannot be a base.
      *
      * @throws ClusterException REFUSED that says why
      */
@@ -504,6 +505,11 @@ public record ResolvedSpec(
 
     private String volumeNames() {
         return extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
+    }
+
+    /** The same with these folders of its host. */
+    public ResolvedSpec withFolders(List<FolderMount> folders) {
+        return with(networks, new Extras(extras.devices(), extras.volumes(), folders), hypervisor);
     }
 
     /** The same by another name. */

@@ -6,10 +6,12 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -122,8 +124,16 @@ public record SnapshotEntry(
     public ResolvedSpec begin(VmSpec wanted) {
         String snapshot = wanted.base();
         ResolvedSpec began = another(snapshot, wanted.name());
+        List<FolderMount> folders = wanted.extras().folders();
+        if (!folders.isEmpty()) {
+            if (ran() || spec.linux() == null) {
+                throw refused(
+                        wanted, "which can take a folder only if it boots a Linux from its disks: leave folders out");
+            }
+            began = began.withFolders(folders);
+        }
         if (!wanted.disks().isEmpty()
-                || !wanted.extras().equals(Extras.NONE)
+                || !wanted.extras().equals(new Extras(Map.of(), List.of(), folders))
                 || !wanted.workload().equals(Workload.OF_IMAGE)) {
             throw refused(
                     wanted,

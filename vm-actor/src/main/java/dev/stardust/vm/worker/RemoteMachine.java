@@ -9,6 +9,7 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -48,6 +49,11 @@ public final class RemoteMachine implements Machine {
 
     public String workerId() {
         return worker.id();
+    }
+
+    /** What its worker may write to, and neither another worker nor its QEMU. */
+    public Path workerFolder() {
+        return worker.folder();
     }
 
     /** The worker's process id. */
