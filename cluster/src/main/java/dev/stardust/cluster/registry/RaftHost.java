@@ -53,6 +53,7 @@ final class RaftHost {
     private volatile boolean left;
     private final LocalView view;
     private final RaftIdentity identity;
+    private final RaftMetaFiles metaFiles;
     private volatile RaftServer server;
     private volatile boolean closed;
     private long restNs = 1_000_000_000L;
@@ -68,6 +69,7 @@ final class RaftHost {
         this.properties = RaftProperty.of(settings);
         this.groupId = RaftGroupId.valueOf(settings.groupId());
         this.identity = RaftIdentity.claim(settings);
+        this.metaFiles = new RaftMetaFiles(settings);
         server = start();
         identity.started();
     }
@@ -77,6 +79,7 @@ final class RaftHost {
                 settings.initialPeers().stream().map(RaftHost::toRaft).toList();
         RaftServer fresh = null;
         try {
+            metaFiles.mend();
             fresh = RaftServer.newBuilder()
                     .setServerId(selfId())
                     // A joiner starts with no peers at all: it neither votes nor stands until a leader sends it its
@@ -88,6 +91,7 @@ final class RaftHost {
                     .setStateMachineRegistry(id -> new RegistryStateMachine(view))
                     .build();
             fresh.start();
+            metaFiles.keep();
             return fresh;
         } catch (IOException | RuntimeException e) {
             if (fresh != null) {
@@ -255,6 +259,13 @@ final class RaftHost {
                 throw new IOException("the registry server of " + settings.peerId() + " is still " + state.get());
             }
             LockSupport.parkNanos(CLOSE_POLL_NS);
+        }
+    }
+
+    /** Every second: keeps what a full disk would take. */
+    void keepMetaFiles() {
+        if (!closed) {
+            metaFiles.keep();
         }
     }
 }

@@ -60,7 +60,13 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         caller = new RaftCaller(host, thread);
         members = new RaftMembers(host, caller);
         var unused = guard.scheduleWithFixedDelay(
-                () -> host.restartIfClosed(System.nanoTime()), CHECK_MS, CHECK_MS, TimeUnit.MILLISECONDS);
+                () -> {
+                    host.keepMetaFiles();
+                    host.restartIfClosed(System.nanoTime());
+                },
+                CHECK_MS,
+                CHECK_MS,
+                TimeUnit.MILLISECONDS);
     }
 
     /**

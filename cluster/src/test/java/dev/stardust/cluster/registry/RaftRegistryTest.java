@@ -108,6 +108,34 @@ class RaftRegistryTest {
         }
     }
 
+    @Test
+    void aVoterWhoseDiskIsFullDuringAnElectionComesBackInALaterTerm() throws Exception {
+        assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
+        Path small = Files.createDirectory(peers.folder("n2"));
+        run("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", small.toString());
+        try {
+            RaftRegistry two = peers.cluster(2).get(1);
+            get(two.commit(TestPeers.put("before", "x")));
+            long term = peers.running.get(peers.leader()).leaderTerm().orElseThrow();
+            Path vote = small.resolve(peers.group + "/current/raft-meta");
+            until("its vote is kept", () -> Path.of(vote + ".kept").toFile().length() > 0);
+            Path ballast = small.resolve("ballast");
+            assertThrows(IOException.class, () -> Files.write(ballast, new byte[8 << 20]));
+            peers.stop("n1");
+            peers.start(peers.first("n1").existing());
+            until("Ratis has emptied it", () -> vote.toFile().length() == 0);
+            peers.stop("n2");
+            Files.delete(ballast);
+
+            two = peers.start(peers.joining("n2").existing());
+            assertTrue(get(two.commit(TestPeers.put("after", "y"))).term() > term + 1);
+            assertEquals(List.of("y", "x"), values(get(two.current()).under("")));
+        } finally {
+            peers.close();
+            run("umount", "-l", small.toString());
+        }
+    }
+
     private static boolean logFailed(RaftRegistry registry) {
         return registry.host()
                 .division()
