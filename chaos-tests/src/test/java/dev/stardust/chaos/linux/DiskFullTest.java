@@ -72,10 +72,10 @@ class DiskFullTest {
     }
 
     private static void fill() throws IOException {
-        long bytes = disk.toFile().getUsableSpace() - LEFT_BYTES;
         byte[] piece = new byte[1 << 20];
         try (RandomAccessFile file = new RandomAccessFile(ballast.toFile(), "rw")) {
-            for (long done = 0; done < bytes; done += piece.length) {
+            // Looked at each time: guests write meanwhile.
+            while (disk.toFile().getUsableSpace() > LEFT_BYTES) {
                 file.write(piece);
             }
         }

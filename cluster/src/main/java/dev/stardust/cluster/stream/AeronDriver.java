@@ -3,12 +3,14 @@ package dev.stardust.cluster.stream;
 import dev.stardust.cluster.stream.StreamException.Reason;
 import io.aeron.driver.MediaDriver;
 import io.aeron.driver.ThreadingMode;
+import io.aeron.driver.reports.LossReportUtil;
 import io.aeron.exceptions.AeronEvent;
 import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.channels.DatagramChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.concurrent.TimeUnit;
 import org.agrona.concurrent.SleepingMillisIdleStrategy;
 import org.slf4j.Logger;
@@ -18,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * The media driver of a node, in its process: one thread, which naps for up to 2 ms at a time when there is nothing to
  * do and rests when that lasts ({@link RestingIdle}), and a helper.
  *
- * <p>Its files are sparse and lie in a folder of the node's data, not in {@code /dev/shm}, which is small in
+ * <p>Its files are sparse ({@link StreamTransport#reserving}) and lie in a folder of the node's data, not in {@code /dev/shm}, which is small in
  * containers. The folder is emptied at start and deleted on close: the caller holds the lock on the data folder, so
  * what is there is stale. Clients of an earlier driver notice within {@value #TIMEOUT_MS} ms.
  */
@@ -71,9 +73,21 @@ public final class AeronDriver implements AutoCloseable {
                     .clientLivenessTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS))
                     .publicationUnblockTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS + 5_000))
                     .errorHandler(AeronDriver::log));
+            fillLossReport(driver);
             return new AeronDriver(driver, folder);
         } catch (IOException | RuntimeException e) {
             throw new StreamException(Reason.DRIVER, "cannot start a media driver in " + folder, e);
+        }
+    }
+
+    /** Aeron makes it one hole, and writing that on a full disk would end the driver. */
+    private static void fillLossReport(MediaDriver driver) throws IOException {
+        Path report = Path.of(driver.aeronDirectoryName(), LossReportUtil.LOSS_REPORT_FILE_NAME);
+        try {
+            Files.write(report, new byte[driver.context().lossReportBufferLength()], StandardOpenOption.WRITE);
+        } catch (IOException e) {
+            driver.close();
+            throw e;
         }
     }
 

@@ -25,12 +25,16 @@ public final class StreamTransport implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(StreamTransport.class);
 
+    /** What five streams take of the disk. */
+    private static final long AMPLE_BYTES = 16 << 20;
+
     private final SecureRandom random = new SecureRandom();
     private final Path aeronFolder;
     private final String endpoint;
     private Aeron aeron;
     private boolean closed;
     private volatile boolean seals;
+    private volatile boolean reserves;
 
     private StreamTransport(Path aeronFolder, String endpoint) {
         this.aeronFolder = aeronFolder;
@@ -88,6 +92,20 @@ public final class StreamTransport implements AutoCloseable {
         return action.apply(aeron);
     }
 
+    /**
+     * Streams take their space on the disk at once from now on, since a hole that is written on a full disk ends the driver. For streams
+     * that last; not in workers, which may not ask how full a disk is.
+     */
+    public StreamTransport reserving() {
+        reserves = true;
+        return this;
+    }
+
+    /** The last of the space must do for all the streams that move a VM away. */
+    private boolean isSparse() {
+        return !reserves || aeronFolder.toFile().getUsableSpace() < AMPLE_BYTES;
+    }
+
     /** Whether streams to here are sealed from now on. Their sessions must then cross by TLS. */
     public StreamTransport sealing(boolean on) {
         seals = on;
@@ -113,6 +131,7 @@ public final class StreamTransport implements AutoCloseable {
                 .media("udp")
                 .endpoint(endpoint)
                 .sessionId(session.sessionId())
+                .sparse(isSparse())
                 .rejoin(false)
                 .build();
         try {
@@ -131,6 +150,7 @@ public final class StreamTransport implements AutoCloseable {
                 .media("udp")
                 .endpoint(session.endpoint())
                 .sessionId(session.sessionId())
+                .sparse(isSparse())
                 .mtu(session.mtuBytes() == DEFAULT_MTU_BYTES ? null : (Integer) session.mtuBytes())
                 .linger(TimeUnit.SECONDS.toNanos(2))
                 .build();

@@ -136,6 +136,36 @@ class StreamTest {
     }
 
     @Test
+    void aStreamThatHasReservedItsSpaceGoesOnWhenTheDiskIsFull() throws Exception {
+        assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
+        Path small = Files.createDirectory(folder.resolve("small"));
+        run("mount", "-t", "tmpfs", "-o", "size=80m", "tmpfs", small.toString());
+        try (AeronDriver driver = AeronDriver.start(small.resolve("aeron"));
+                StreamTransport both =
+                        StreamTransport.connect(driver.folder(), freeEndpoint()).reserving();
+                StreamReceiver receiver = both.openReceiver();
+                StreamSender sender = both.openSender(receiver.session())) {
+            sender.awaitConnected(WAIT_MS);
+            assertThrows(IOException.class, () -> Files.write(small.resolve("ballast"), new byte[40 << 20]));
+            CompletableFuture<StreamReceipt> sending = CompletableFuture.supplyAsync(() -> {
+                UnsafeBuffer payload = new UnsafeBuffer(new byte[4096]);
+                for (int i = 0; i < 1024; i++) {
+                    sender.send(payload, 0, 4096, WAIT_MS);
+                }
+                return sender.finish(WAIT_MS);
+            });
+            pollToEnd(receiver, IGNORE);
+            assertEquals(sending.join(), receiver.receipt());
+        } finally {
+            run("umount", "-l", small.toString());
+        }
+    }
+
+    private static void run(String... command) throws IOException, InterruptedException {
+        assertEquals(0, new ProcessBuilder(command).inheritIO().start().waitFor());
+    }
+
+    @Test
     void aSlowReceiverHoldsTheSenderBackAndLosesNothing() {
         int frames = 2000;
         try (StreamReceiver receiver = b.openReceiver();

@@ -200,6 +200,7 @@ public final class Member implements AutoCloseable {
         AeronDriver driver = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes));
         StreamTransport transport = opening(
                         StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()))
+                .reserving()
                 .sealing(credentials != null);
         store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(temporary(settings));
