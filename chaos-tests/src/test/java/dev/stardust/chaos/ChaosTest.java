@@ -12,7 +12,7 @@ class ChaosTest {
     @Test
     @Timeout(600)
     void noVmRunsTwiceAndEachRunsAgainThroughTwoFaults() {
-        assertEquals(0, Tools.run("chaos", "--rounds", "2", "--seed", "3"));
+        assertEquals(0, Tools.run("chaos", "--faults", "host-frozen,deafened", "--seed", "24"));
     }
 
     @Test

@@ -29,5 +29,8 @@ class ToolsTest {
         assertEquals(USAGE, Tools.run("bench", "vmm", "--parts", "start,nothing"));
         assertEquals(USAGE, Tools.run("soak", "leases", "--minutes", "0"));
         assertEquals(USAGE, Tools.run("soak", "hostile", "--steps", "0"));
+        assertEquals(USAGE, Tools.run("chaos", "--rounds", "0"));
+        assertEquals(USAGE, Tools.run("chaos", "--faults", "cut-off,nothing"));
+        assertEquals(USAGE, Tools.run("chaos", "--faults", ","));
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.chaos.fault;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.net.Network;
@@ -19,13 +18,11 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -35,53 +32,88 @@ import picocli.CommandLine.Option;
         name = "chaos",
         mixinStandardHelpOptions = true,
         description =
-                "Cuts off, kills and freezes five nodes in network namespaces, one a round. No VM may run twice, and each must run again. Needs root.")
+                "Strikes one of five nodes in network namespaces each round: its network, processes, disk or clock. No VM may run twice, and each must run again. Needs root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int HOSTS = 5;
     private static final int PORT_BASE = 7700;
-    private static final int LIMIT_MS = 180_000;
 
-    /** A blow lasts until the VMs of its host run elsewhere, but no longer: a link that flaps may keep its lease. */
-    private static final int LONGEST_S = 45;
+    @Option(names = "--rounds", paramLabel = "N", description = "so many (default: each fault once)")
+    private Integer rounds;
 
-    private static final long LOOK_MS = 50;
-
-    @Option(names = "--rounds", paramLabel = "N", description = "so many (default 7: each kind of fault once)")
-    private int rounds = 7;
+    @Option(
+            names = "--faults",
+            paramLabel = "NAME",
+            split = ",",
+            description = "these in turn, of ${COMPLETION-CANDIDATES} (default: all, shuffled)")
+    private List<Fault> named;
 
     @Option(names = "--seed", paramLabel = "SEED", description = "of which fault strikes which host (default 1)")
     private long seed = 1;
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (rounds < 1) {
-            throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
-        }
-        Report report = new Report(
-                        "chaos", "Chaos", "./stardust chaos --rounds " + rounds + " --seed " + seed, System.out)
-                .add(MachineDescription.text());
+        Random random = new Random(seed);
+        List<Fault> faults = faults(random);
+        String command = "./stardust chaos --rounds " + faults.size() + " --seed " + seed
+                + (named == null
+                        ? ""
+                        : named.stream().map(Fault::toString).collect(Collectors.joining(",", " --faults ", "")));
+        Report report = new Report("chaos", "Chaos", command, System.out).add(MachineDescription.text());
+        Path folder = Files.createTempDirectory("stardust-chaos-");
+        System.out.println("the nodes' logs are in " + folder + " until all has gone well");
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-chaos-");
-            System.out.println("the nodes' logs are in " + folder + " until all has gone well");
-            Network network = teardown.add(Network.create("sdchaos", "10.213.7."));
-            LocalCluster nodes = teardown.add(new LocalCluster(folder));
-            Map<Member, Network.Namespace> places = new HashMap<>();
-            for (int n = 1; n <= HOSTS; n++) {
-                Network.Namespace place = network.add("n" + n);
-                places.put(nodes.add("node-" + n, place.address(), PORT_BASE, place::wrap), place);
-            }
-            nodes.form(LIMIT_MS);
-            List<String> vms = deploy(nodes);
-            Pulse pulse = new Pulse(nodes.members(), vms);
-            ScheduledExecutorService watch = Daemons.one("pulse");
-            teardown.add(watch::shutdownNow);
-            Daemons.every(watch, LOOK_MS, "the pulse", pulse::look);
-            report.add(new Rounds(nodes, places, vms, pulse).run(rounds, new Random(seed)));
-            nodes.close();
-            LocalCluster.deleteTree(folder);
+            report.add(run(stage(teardown, folder, faults, random), faults));
         }
+        LocalCluster.deleteTree(folder);
         report.write(Report.home());
         return 0;
+    }
+
+    /** One for each round. */
+    private List<Fault> faults(Random random) {
+        if (rounds != null && rounds < 1) {
+            throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
+        }
+        List<Fault> all = new ArrayList<>(List.of(Fault.values()));
+        Collections.shuffle(all, random);
+        List<Fault> turn = named == null ? all : named;
+        if (turn.isEmpty()) {
+            throw new ToolException(ToolException.USAGE, "--faults names none");
+        }
+        return IntStream.range(0, rounds == null ? turn.size() : rounds)
+                .mapToObj(round -> turn.get(round % turn.size()))
+                .toList();
+    }
+
+    /** Nodes get a shim or a small disk only if a fault needs it. */
+    private static Stage stage(Teardown teardown, Path folder, List<Fault> faults, Random random) throws IOException {
+        Network network = teardown.add(Network.create("sdchaos", "10.213.7."));
+        SmallDisks disks = teardown.add(new SmallDisks());
+        LocalCluster nodes = teardown.add(new LocalCluster(folder));
+        Path library = faults.stream().anyMatch(Fault::needsShim) ? Shim.build(folder) : null;
+        Map<Member, Network.Namespace> places = new HashMap<>();
+        Map<Member, Shim> shims = new HashMap<>();
+        for (int n = 1; n <= HOSTS; n++) {
+            Network.Namespace place = network.add("n" + n);
+            Shim shim = library == null ? null : new Shim(library, folder.resolve("dials-" + n));
+            Member host = nodes.add(
+                    "node-" + n,
+                    place.address(),
+                    PORT_BASE,
+                    command -> place.wrap(shim == null ? command : shim.wrap(command)));
+            places.put(host, place);
+            shims.put(host, shim);
+            if (faults.contains(Fault.DISK_FULL)) {
+                disks.mount(host);
+            }
+        }
+        nodes.form(Stage.LIMIT_MS);
+        List<String> vms = deploy(nodes);
+        Pulse pulse = new Pulse(nodes.members(), vms);
+        ScheduledExecutorService watch = Daemons.one("pulse");
+        teardown.add(watch::shutdownNow);
+        Daemons.every(watch, Stage.LOOK_MS, "the pulse", pulse::look);
+        return new Stage(nodes, places, shims, vms, pulse, random);
     }
 
     private static List<String> deploy(LocalCluster nodes) {
@@ -92,86 +124,27 @@ public final class ChaosCommand implements Callable<Integer> {
         return IntStream.rangeClosed(1, HOSTS).mapToObj(n -> "vm-" + n).toList();
     }
 
-    private record Rounds(LocalCluster nodes, Map<Member, Network.Namespace> places, List<String> vms, Pulse pulse) {
-        ReportTable run(int rounds, Random random) throws IOException, InterruptedException {
-            ReportTable table = new ReportTable("fault", "host", "its VMs", "until all ran elsewhere, s");
-            List<Blow> blows = new ArrayList<>(List.of(Blow.values()));
-            Collections.shuffle(blows, random);
-            settle();
-            for (int round = 0; round < rounds; round++) {
-                Blow blow = blows.get(round % blows.size());
-                Member host = pulse.since(
-                                vms.get(random.nextInt(vms.size())), System.nanoTime() - TimeUnit.MINUTES.toNanos(1))
-                        .orElseThrow();
-                String role = nodes.client(host)
-                                .get("/cluster")
-                                .path("leader")
-                                .asText()
-                                .equals(host.name())
-                        ? ", the leader"
-                        : "";
-                long beganNs = System.nanoTime();
-                List<String> its = vms.stream()
-                        .filter(vm -> pulse.since(vm, beganNs - TimeUnit.MINUTES.toNanos(1))
-                                .equals(Optional.of(host)))
-                        .toList();
-                System.out.println("round " + (round + 1) + ": " + host.name() + role + " " + blow);
-                boolean moved = strike(blow, host, its);
-                String took =
-                        moved ? String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9) : "they stayed";
-                blow.heal(nodes, host, places.get(host));
-                settle();
-                if (!moved && blow != Blow.FLAPPING) {
-                    throw new ToolException(
-                            ToolException.INTERNAL, its + " did not run elsewhere within " + LONGEST_S + " s");
-                }
-                table.row(
-                        blow.name().toLowerCase(Locale.ROOT).replace('_', ' '),
-                        host.name() + role,
-                        Integer.toString(its.size()),
-                        took);
-            }
-            return table;
+    private static ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
+        ReportTable table = new ReportTable("fault", "host", "its VMs", "what came of it");
+        stage.settle();
+        int round = 0;
+        for (Fault fault : faults) {
+            Member host = stage.hostOf(
+                    stage.vms().get(stage.random().nextInt(stage.vms().size())));
+            boolean leads = stage.nodes()
+                    .client(host)
+                    .get("/cluster")
+                    .path("leader")
+                    .asText()
+                    .equals(host.name());
+            String who = host.name() + (leads ? ", the leader" : "");
+            int its = stage.vmsOn(host).size();
+            round++;
+            System.out.println("round " + round + ": " + fault + " at " + who);
+            String became = fault.strike(stage, host);
+            stage.settle();
+            table.row(fault.toString(), who, Integer.toString(its), became);
         }
-
-        private boolean strike(Blow blow, Member host, List<String> its) throws InterruptedException {
-            long beganNs = System.nanoTime();
-            for (int second = 0; second < LONGEST_S; second++) {
-                blow.strike(host, places.get(host), second);
-                for (long ms = 0; ms < 1_000; ms += LOOK_MS) {
-                    Thread.sleep(LOOK_MS);
-                    if (its.stream().allMatch(vm -> pulse.since(vm, beganNs)
-                            .filter(there -> !there.equals(host))
-                            .isPresent())) {
-                        return true;
-                    }
-                }
-            }
-            return false;
-        }
-
-        /** Each node says of each VM that it runs, and is guarded; its guest beats there, and no other host has anything of it. */
-        private void settle() {
-            long sinceNs = System.nanoTime();
-            for (Member asked : nodes.members()) {
-                for (String vm : vms) {
-                    LocalCluster.await(asked.name() + " sees " + vm + " well", LIMIT_MS, () -> {
-                        JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
-                        return told.path("state").asText().equals("running")
-                                && told.path("death").asText().startsWith("another host")
-                                && pulse.since(vm, sinceNs)
-                                        .map(Member::name)
-                                        .equals(Optional.of(told.path("host").asText()))
-                                && nodes.members().stream()
-                                                .filter(host -> Files.exists(host.vmFolder(vm)))
-                                                .count()
-                                        == 1;
-                    });
-                }
-            }
-            if (!pulse.breaches().isEmpty()) {
-                throw new ToolException(ToolException.INTERNAL, "guests ran twice: " + pulse.breaches());
-            }
-        }
+        return table;
     }
 }

@@ -1,0 +1,61 @@
+package dev.stardust.chaos.fault;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.event.Happening;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/** A node's wall clock leaps. No guest may end for that, and the fence must hold when the host is then cut off. */
+final class ClockStep {
+    private ClockStep() {}
+
+    static String strike(Stage stage, Member host, Duration step) throws IOException, InterruptedException {
+        Shim shim = stage.shims().get(host);
+        shim.shiftClock(step);
+        requireGuestsRunOn(stage);
+        Probe probe = stage.probe(host);
+        probe.requireReadOn(host);
+        probe.remove();
+        requireStepped(host, step);
+        // Once more, within the last lease: a deadline by the wall clock would now be far off.
+        shim.shiftClock(step.multipliedBy(2));
+        String became = stage.strike(Blow.CUT_OFF, host);
+        stage.settle();
+        shim.shiftClock(Duration.ZERO);
+        return "they ran on; cut off, " + became;
+    }
+
+    /** A guest that was started anew counts its heartbeats from 1. */
+    private static void requireGuestsRunOn(Stage stage) throws InterruptedException {
+        Map<String, Long> beats = new HashMap<>();
+        for (int second = 0; second < Stage.OUTLAST_S; second++) {
+            for (String vm : stage.vms()) {
+                GuestLog.read(stage.hostOf(vm).serialLog(vm)).last().ifPresent(beat -> {
+                    Stage.require(beat.n() >= beats.getOrDefault(vm, 0L), vm + " was started anew");
+                    beats.put(vm, beat.n());
+                });
+            }
+            Thread.sleep(1_000);
+        }
+        long sinceNs = System.nanoTime() - TimeUnit.SECONDS.toNanos(Stage.OUTLAST_S / 4);
+        stage.vms().forEach(vm -> Stage.require(stage.pulse().since(vm, sinceNs).isPresent(), vm + " has ended"));
+    }
+
+    /** By the time of its latest event, which is of the probe. */
+    private static void requireStepped(Member host, Duration step) throws IOException {
+        List<String> events = Files.readAllLines(host.data().resolve("events.log"));
+        long atMs = new ObjectMapper()
+                .readValue(events.get(events.size() - 1), Happening.class)
+                .atMs();
+        Stage.require(
+                Math.abs(atMs - System.currentTimeMillis() - step.toMillis()) < Stage.LIMIT_MS,
+                "the clock of " + host.name() + " did not step");
+    }
+}

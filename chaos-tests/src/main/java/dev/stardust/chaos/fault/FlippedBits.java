@@ -1,0 +1,54 @@
+package dev.stardust.chaos.fault;
+
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.File;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+
+/** Damages each chunk of an image in the store of a host that runs. No guest may get those bytes, and other hosts' must get the right ones. */
+final class FlippedBits {
+    private FlippedBits() {}
+
+    static String strike(Stage stage, Member host) throws IOException {
+        Member other = stage.otherThan(host);
+        // Imported here: an importer that kept the chunks would have no need to ask this host for any.
+        Probe probe = stage.probe(host);
+        probe.requireReadOn(host); // Now it has them all.
+        Path segments = host.data().resolve("segments");
+        File setAside = segments.resolve("quarantine.json").toFile();
+        long setAsideBefore = setAside.length();
+        int flipped = 0;
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(segments, "*.seg")) {
+            for (Path file : files) {
+                flipped += flip(file, probe.stamp(), stage.random());
+            }
+        }
+        Stage.require(flipped > 0, "the image is not in " + segments);
+        boolean read = probe.isReadOn(host);
+        probe.requireReadOn(other);
+        Stage.require(setAside.length() > setAsideBefore, host.name() + " has set no damaged chunk aside");
+        probe.remove();
+        return flipped + " bits; a new guest there " + (read ? "read the right bytes" : "got a disk error");
+    }
+
+    /** One bit of each stamp in a file; gives how many. */
+    private static int flip(Path segment, long stamp, Random random) throws IOException {
+        int flipped = 0;
+        ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(segment));
+        try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
+            for (int at = 0; at <= bytes.limit() - Long.BYTES; at++) {
+                if (bytes.getLong(at) == stamp) {
+                    file.seek(at);
+                    file.writeLong(stamp ^ (1L << random.nextInt(Long.SIZE)));
+                    flipped++;
+                }
+            }
+        }
+        return flipped;
+    }
+}

@@ -1,0 +1,106 @@
+package dev.stardust.chaos.fault;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+
+/** A new image, and guests that read all of it and tell what they got. */
+final class Probe {
+    private static final int BLOCK_BYTES = 4_096;
+
+    /** About 120 chunks: each of five hosts is the first to be asked for some. */
+    private static final int BYTES = 4 << 20;
+
+    private static final String NAME = "probe";
+
+    private final LocalCluster nodes;
+    private final Member asked;
+    private final long stamp;
+    private final String sha256;
+
+    /** Imports the image at a node, which is asked for all that follows too. */
+    Probe(LocalCluster nodes, Member asked, Random random) throws IOException {
+        this.nodes = nodes;
+        this.asked = asked;
+        stamp = random.nextLong();
+        byte[] bytes = new byte[BYTES];
+        random.nextBytes(bytes);
+        for (int at = 0; at < BYTES; at += BLOCK_BYTES) {
+            ByteBuffer.wrap(bytes).putLong(at, stamp);
+        }
+        sha256 = sha256(bytes);
+        Path file = Files.write(nodes.folder().resolve("probe.raw"), bytes);
+        job("/images", Map.of("name", NAME, "path", file.toString()));
+    }
+
+    private static String sha256(byte[] bytes) {
+        try {
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every JDK has SHA-256", e);
+        }
+    }
+
+    /** What each block begins with. The rest is random, so that stores keep it as it is. */
+    long stamp() {
+        return stamp;
+    }
+
+    void requireReadOn(Member host) {
+        Stage.require(isReadOn(host), "a guest on " + host.name() + " got a disk error");
+    }
+
+    /** Whether a guest there reads it all; if not, it was told of an error. Other bytes than the image's fail the run. */
+    boolean isReadOn(Member host) {
+        job(
+                "/vms",
+                Map.of(
+                        "name",
+                        NAME,
+                        "memory",
+                        "16MiB",
+                        "disks",
+                        List.of(Map.of("image", NAME)),
+                        "args",
+                        "rate_mibs=0",
+                        "host",
+                        host.name()));
+        Path serial = host.serialLog(NAME);
+        LocalCluster.await("a guest on " + host.name() + " reads its disk", Stage.LIMIT_MS, () -> {
+            GuestLog log = GuestLog.read(serial);
+            return log.diskSha256().isPresent()
+                    || log.complaints().stream().anyMatch(line -> line.contains("a read failed"));
+        });
+        Optional<String> read = GuestLog.read(serial).diskSha256();
+        Stage.require(
+                read.stream().allMatch(sha256::equals),
+                "a guest on " + host.name() + " was given other bytes than its image has");
+        nodes.client(asked).delete("/vms/" + NAME + "?force=true");
+        LocalCluster.await(
+                "the probe is gone from " + host.name(), Stage.LIMIT_MS, () -> !Files.exists(host.vmFolder(NAME)));
+        return read.isPresent();
+    }
+
+    /** Frees the name for the next one. */
+    void remove() {
+        nodes.client(asked).delete("/images/" + NAME);
+    }
+
+    private void job(String path, Object body) {
+        ApiClient api = nodes.client(asked);
+        Jobs.await(api, api.post(path, body), path, state -> {});
+    }
+}

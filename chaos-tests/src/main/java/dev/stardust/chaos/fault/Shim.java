@@ -1,0 +1,83 @@
+package dev.stardust.chaos.fault;
+
+import dev.stardust.chaos.External;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** The wall clock and the syncs of one node's process, by {@code shim.c}. This machine's own clock is never set. */
+final class Shim {
+    private static final int BUILD_TIMEOUT_S = 60;
+
+    // Where the fields of struct dials are.
+    private static final int SHIFT_S = 0;
+    private static final int SYNC_MS = 8;
+    private static final int DELAYED_SYNCS = 16;
+    private static final int BYTES = 24;
+
+    private final Path library;
+    private final Path file;
+    private final ByteBuffer dials;
+
+    /** @param file is made, and shared with the node */
+    Shim(Path library, Path file) throws IOException {
+        this.library = library;
+        this.file = file;
+        try (RandomAccessFile shared = new RandomAccessFile(file.toFile(), "rw")) {
+            dials = shared.getChannel()
+                    .map(FileChannel.MapMode.READ_WRITE, 0, BYTES)
+                    .order(ByteOrder.nativeOrder());
+        }
+    }
+
+    /** Builds the library in a folder. */
+    static Path build(Path folder) throws IOException {
+        Path source = folder.resolve("shim.c");
+        Path library = folder.resolve("shim.so");
+        try (InputStream text = Shim.class.getResourceAsStream("shim.c")) {
+            Files.copy(text, source);
+        }
+        External.run(
+                BUILD_TIMEOUT_S,
+                List.of(
+                        "gcc",
+                        "-O2",
+                        "-shared",
+                        "-fPIC",
+                        "-Wall",
+                        "-Wextra",
+                        "-Werror",
+                        "-o",
+                        library.toString(),
+                        source.toString(),
+                        "-ldl"));
+        return library;
+    }
+
+    /** A node's command with the library in it. Its workers do not inherit that. */
+    List<String> wrap(List<String> command) {
+        return Stream.concat(Stream.of("env", "LD_PRELOAD=" + library, "STARDUST_SHIM=" + file), command.stream())
+                .toList();
+    }
+
+    /** From now on the clock is so far ahead of this machine's. */
+    void shiftClock(Duration ahead) {
+        dials.putLong(SHIFT_S, ahead.toSeconds());
+    }
+
+    void delaySyncs(Duration each) {
+        dials.putLong(SYNC_MS, each.toMillis());
+    }
+
+    long delayedSyncs() {
+        return dials.getLong(DELAYED_SYNCS);
+    }
+}

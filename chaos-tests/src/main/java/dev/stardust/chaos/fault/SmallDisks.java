@@ -1,0 +1,83 @@
+package dev.stardust.chaos.fault;
+
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Data folders that are file systems of their own, in memory, so that each can get full. */
+final class SmallDisks implements AutoCloseable {
+    private static final int TIMEOUT_S = 60;
+    private static final String BALLAST = "ballast";
+
+    private final List<Path> mounted = new ArrayList<>();
+
+    void mount(Member host) throws IOException {
+        Files.createDirectory(host.data());
+        run("mount", "-t", "tmpfs", "-o", "size=1g", "tmpfs", host.data().toString());
+        mounted.add(host.data());
+    }
+
+    /** Gives a file room to grow by a MiB, whatever becomes of its disk. */
+    static void reserve(Path file) throws IOException {
+        run(
+                "fallocate",
+                "--keep-size",
+                "--offset",
+                Long.toString(Files.size(file)),
+                "--length",
+                "1MiB",
+                file.toString());
+    }
+
+    /** Takes all the space that there is now. */
+    static void fill(Member host) throws IOException {
+        ByteBuffer zeros = ByteBuffer.allocate(1 << 20);
+        try (FileChannel ballast =
+                FileChannel.open(host.data().resolve(BALLAST), StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
+            while (Files.getFileStore(host.data()).getUsableSpace() > 0) {
+                try {
+                    ballast.write(zeros.clear());
+                } catch (IOException e) {
+                    // Only the words of the system tell that it is full, and those depend on the language.
+                    if (Files.getFileStore(host.data()).getUsableSpace() >= zeros.capacity()) {
+                        throw e;
+                    }
+                }
+            }
+        }
+    }
+
+    static void makeRoom(Member host) throws IOException {
+        Files.delete(host.data().resolve(BALLAST));
+    }
+
+    private static void run(String... command) {
+        External.run(TIMEOUT_S, List.of(command));
+    }
+
+    /** What they hold stays in its place, for the logs of a run that failed. */
+    @Override
+    public void close() throws IOException {
+        for (Path disk : mounted) {
+            Path kept = Path.of(disk + ".kept");
+            try {
+                Files.deleteIfExists(disk.resolve(BALLAST));
+                run("cp", "-a", disk.toString(), kept.toString());
+            } catch (ToolException e) {
+                System.err.println("not all logs are kept: " + e.getMessage());
+            } finally {
+                run("umount", "--lazy", disk.toString());
+            }
+            Files.move(kept, disk, StandardCopyOption.REPLACE_EXISTING);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package dev.stardust.chaos.fault;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.net.Network;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+
+/** The cluster that faults strike, and what all of them ask of it. */
+record Stage(
+        LocalCluster nodes,
+        Map<Member, Network.Namespace> places,
+        Map<Member, Shim> shims,
+        List<String> vms,
+        Pulse pulse,
+        Random random) {
+    static final int LIMIT_MS = 180_000;
+    static final long LOOK_MS = 50;
+
+    /** Of a fault that VMs may outlast where they are: longer than a lease and the failover that follows its end. */
+    static final int OUTLAST_S = 20;
+
+    /** A blow lasts until the VMs of its host run elsewhere, but no longer: a link that flaps may keep its lease. */
+    private static final int LONGEST_S = 45;
+
+    /** What is done about once a second while a fault lasts; for the first time with 0. */
+    interface EachSecond {
+        void at(int second) throws IOException;
+    }
+
+    static void require(boolean holds, String otherwise) {
+        if (!holds) {
+            throw new ToolException(ToolException.INTERNAL, otherwise);
+        }
+    }
+
+    /** Where a VM has beaten last. */
+    Member hostOf(String vm) {
+        return pulse.since(vm, System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(LIMIT_MS))
+                .orElseThrow();
+    }
+
+    List<String> vmsOn(Member host) {
+        return vms.stream().filter(vm -> hostOf(vm).equals(host)).toList();
+    }
+
+    Member otherThan(Member host) {
+        List<Member> others =
+                nodes.members().stream().filter(any -> !any.equals(host)).toList();
+        return others.get(random.nextInt(others.size()));
+    }
+
+    /** A new image, imported at that host. */
+    Probe probe(Member asked) throws IOException {
+        return new Probe(nodes, asked, random);
+    }
+
+    /** Strikes a host until its VMs run elsewhere, and heals it; tells what became of them. */
+    String strike(Blow blow, Member host) throws IOException, InterruptedException {
+        List<String> its = vmsOn(host);
+        Optional<String> moved = untilMoved(host, LONGEST_S, second -> blow.strike(host, places.get(host), second));
+        blow.heal(nodes, host, places.get(host));
+        require(moved.isPresent() || blow == Blow.FLAPPING, its + " did not run elsewhere within " + LONGEST_S + " s");
+        return moved.orElse("they stayed");
+    }
+
+    /** Waits until all VMs of a host run elsewhere, and tells how long that took; empty if they do not in time. */
+    Optional<String> untilMoved(Member host, int longestS, EachSecond meanwhile)
+            throws IOException, InterruptedException {
+        List<String> its = vmsOn(host);
+        long beganNs = System.nanoTime();
+        for (int second = 0; second < longestS; second++) {
+            meanwhile.at(second);
+            for (long ms = 0; ms < 1_000; ms += LOOK_MS) {
+                Thread.sleep(LOOK_MS);
+                if (its.stream().noneMatch(vm -> hostOf(vm).equals(host))) {
+                    return Optional.of(String.format(
+                            Locale.ROOT, "they ran elsewhere after %.1f s", (System.nanoTime() - beganNs) / 1e9));
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Each node says of each VM that it runs, and is guarded; its guest beats there, and no other host has anything of it. */
+    void settle() {
+        long sinceNs = System.nanoTime();
+        for (Member asked : nodes.members()) {
+            for (String vm : vms) {
+                LocalCluster.await(asked.name() + " sees " + vm + " well", LIMIT_MS, () -> {
+                    JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
+                    return told.path("state").asText().equals("running")
+                            && told.path("death").asText().startsWith("another host")
+                            && pulse.since(vm, sinceNs)
+                                    .map(Member::name)
+                                    .equals(Optional.of(told.path("host").asText()))
+                            && nodes.members().stream()
+                                            .filter(host -> Files.exists(host.vmFolder(vm)))
+                                            .count()
+                                    == 1;
+                });
+            }
+        }
+
+        require(pulse.breaches().isEmpty(), "guests ran twice: " + pulse.breaches());
+    }
+}
