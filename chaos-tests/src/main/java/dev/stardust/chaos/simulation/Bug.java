@@ -12,5 +12,9 @@ public enum Bug {
     /** A host starts a VM by what it knew last. */
     NO_PERMIT,
     /** Timers are not set. */
-    NO_FENCE
+    NO_FENCE,
+    /** A host deletes a shard as soon as the ring gives it to others. */
+    EARLY_DELETE,
+    /** A host that is away is removed whether or not others have its chunks. */
+    NO_COPY_CHECK
 }

@@ -1,12 +1,9 @@
 package dev.stardust.chaos.simulation;
 
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -18,57 +15,80 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One cluster under faults, which its seed repeats.
+ * Two clusters under faults, which their seed repeats: one runs VMs, the other keeps chunks while its hosts come and go.
  *
+ * @param departures hosts that left or were removed
+ * @param copies of chunks, given after their import
  * @param breach the invariant that did not hold, or empty
  */
-public record History(long seed, long steps, int failovers, String breach) {
+public record History(long seed, long steps, int failovers, int departures, int copies, String breach) {
     private static final long STORM_NS = 150_000 * World.MS;
     private static final long CALM_NS = 90_000 * World.MS;
+
+    /** A pass of copies that has failed is tried again after a minute. */
+    private static final long RING_CALM_NS = 150_000 * World.MS;
+
     private static final int VMS = 6;
-    private static final int HOST_MIB = 1_024;
 
     /** Runs it. */
     public static History of(long seed, Bug bug) {
-        World world = new World(seed, bug);
+        World ofVms = world(seed, bug);
+        World ofChunks = world(~seed, bug);
+        SimulatedRing ring = new SimulatedRing(ofChunks);
         long steps = 0;
+        String breach = "";
         try {
-            found(world);
-            world.every(1_500 * World.MS, world::elect);
-            world.storm(true);
-            for (long at = 10_000 * World.MS; at < STORM_NS; at += world.random.nextLong(25_000) * World.MS) {
-                long lastsNs = Math.min(STORM_NS - at, world.random.nextLong(40_000) * World.MS);
-                world.after(at, () -> strike(world, lastsNs));
-            }
-            steps += world.run(STORM_NS);
-            world.storm(false);
-            steps += world.run(CALM_NS);
-            world.invariants.atRest();
-            return new History(seed, steps, world.invariants.failovers(), "");
+            deploy(ofVms);
+            steps += storm(ofVms) + ofVms.run(CALM_NS);
+            ofVms.invariants.atRest();
+            changeHosts(ofChunks, ring);
+            steps += storm(ofChunks) + ofChunks.run(RING_CALM_NS);
+            ring.atRest();
         } catch (Invariants.Breach e) {
-            return new History(seed, steps, world.invariants.failovers(), e.getMessage());
+            breach = e.getMessage();
         }
+        return new History(seed, steps, ofVms.invariants.failovers(), ring.departures(), ring.copied(), breach);
     }
 
-    private static void found(World world) {
-        List<Op> ops = new ArrayList<>();
+    private static World world(long seed, Bug bug) {
+        World world = new World(seed, bug);
         for (int n = Fence.LEAST_VOTERS + world.random.nextInt(3); n > 0; n--) {
             SimulatedHost host = new SimulatedHost(world, "host-" + n);
             world.hosts.add(host);
             host.heal();
-            ops.add(Kind.HOSTS.put(
-                    host.id,
-                    new HostEntry(
-                            host.id,
-                            HostAddress.ofPortBase("127.0.0.1", 7700),
-                            HOST_MIB,
-                            1,
-                            null,
-                            false,
-                            WireVersion.CURRENT,
-                            true,
-                            HostEntry.LEVEL)));
         }
+        world.apply(new Txn(
+                world.id(),
+                List.of(),
+                world.hosts.stream().map(SimulatedHost::entry).toList()));
+        world.every(1_500 * World.MS, world::elect);
+        return world;
+    }
+
+    /** Gives how many steps it took. */
+    private static long storm(World world) {
+        world.storm(true);
+        for (long at = 10_000 * World.MS; at < STORM_NS; at += world.random.nextLong(25_000) * World.MS) {
+            long lastsNs = Math.min(STORM_NS - at, world.random.nextLong(40_000) * World.MS);
+            world.after(at, () -> strike(world, lastsNs));
+        }
+        long steps = world.run(STORM_NS);
+        world.storm(false);
+        return steps;
+    }
+
+    private static void changeHosts(World world, SimulatedRing ring) {
+        world.every(7_000 * World.MS, ring::removeLost);
+        for (long at = 0; at < STORM_NS; at += world.random.nextLong(8_000) * World.MS) {
+            world.after(at, ring::importChunks);
+        }
+        for (long at = 10_000 * World.MS; at < STORM_NS; at += world.random.nextLong(10_000) * World.MS) {
+            world.after(at, ring::change);
+        }
+    }
+
+    private static void deploy(World world) {
+        List<Op> ops = new ArrayList<>();
         List<VmSpec> vms = DeploymentSpec.parse(
                         "simulated.yaml",
                         """

@@ -33,7 +33,7 @@ final class Invariants {
         return failovers;
     }
 
-    private void require(boolean holds, Supplier<String> otherwise) {
+    void require(boolean holds, Supplier<String> otherwise) {
         if (!holds) {
             throw new Breach("at " + world.nowNs() / World.MS + " ms " + otherwise.get());
         }

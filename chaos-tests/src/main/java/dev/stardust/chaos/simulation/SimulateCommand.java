@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
         name = "simulate",
         mixinStandardHelpOptions = true,
         description =
-                "Runs leases, fences, failovers and copies of volumes under seeded faults; then finds planted bugs.")
+                "Runs leases, fences, failovers and copies of volumes and chunks under seeded faults; then finds planted bugs.")
 public final class SimulateCommand implements Callable<Integer> {
     @Option(names = "--seeds", paramLabel = "N", description = "so many histories (default 1000)")
     private int seeds = 1_000;
@@ -47,10 +47,12 @@ public final class SimulateCommand implements Callable<Integer> {
         broken.forEach(history -> System.out.println("seed " + history.seed() + ": " + history.breach()));
         System.out.printf(
                 Locale.ROOT,
-                "%,d histories, %,d steps, %,d failovers in %d s: %d broke an invariant%n",
+                "%,d histories, %,d steps, %,d failovers, %,d hosts gone, %,d chunks copied in %d s: %d broke an invariant%n",
                 seeds,
                 all.stream().mapToLong(History::steps).sum(),
                 all.stream().mapToLong(History::failovers).sum(),
+                all.stream().mapToLong(History::departures).sum(),
+                all.stream().mapToLong(History::copies).sum(),
                 TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs),
                 broken.size());
         boolean found = true;

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.simulation;
 
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.LeaseExpirerCore;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -14,6 +16,7 @@ import dev.stardust.scheduler.placement.FenceCore;
 import dev.stardust.scheduler.placement.GuardPlan;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -34,6 +37,7 @@ import java.util.stream.Stream;
 final class SimulatedHost {
     private static final long TICK_NS = 400 * World.MS;
     private static final long PATIENCE_NS = 20_000 * World.MS;
+    private static final int MEMORY_MIB = 1_024;
 
     final String id;
 
@@ -68,6 +72,7 @@ final class SimulatedHost {
     private boolean frozen;
     private boolean cutOff;
     private boolean deaf;
+    private boolean gone;
 
     /** A guest that counts, and flushes each number to its volume. */
     static final class Guest {
@@ -123,6 +128,11 @@ final class SimulatedHost {
         term = OptionalLong.of(newTerm);
     }
 
+    /** A node that was started anew has none. */
+    boolean hasTerm() {
+        return term.isPresent();
+    }
+
     void freeze() {
         frozen = true;
     }
@@ -146,8 +156,56 @@ final class SimulatedHost {
         unsynced.clear();
     }
 
+    /** It never comes back. */
+    void endForGood() {
+        losePower();
+        gone = true;
+    }
+
+    boolean isGone() {
+        return gone;
+    }
+
+    /** Changes whenever its node ends. */
+    int life() {
+        return life;
+    }
+
+    /** Whether its node runs, and has entered the cluster. */
+    boolean works() {
+        return nodeRuns && !frozen && lease != null;
+    }
+
+    /** The registry as it has seen it last. */
+    RegistryState seen() {
+        return seen;
+    }
+
+    Picture picture() {
+        return picture;
+    }
+
+    /** What the registry knows of it. */
+    Op entry() {
+        return Kind.HOSTS.put(
+                id,
+                new HostEntry(
+                        id,
+                        HostAddress.ofPortBase("127.0.0.1", 7700),
+                        MEMORY_MIB,
+                        1,
+                        null,
+                        false,
+                        WireVersion.CURRENT,
+                        true,
+                        HostEntry.LEVEL));
+    }
+
     /** All is well again; a node that has ended is started. */
     void heal() {
+        if (gone) {
+            return;
+        }
         powered = true;
         frozen = false;
         cutOff = false;

@@ -101,7 +101,7 @@ final class World implements Registry {
 
     /** A leader that is not heard goes on to think that it is one, in its old term. */
     void elect() {
-        if ((leader == null || !leader.isHeard()) && hasMajority()) {
+        if ((leader == null || !leader.isHeard() || !leader.hasTerm()) && hasMajority()) {
             List<SimulatedHost> voters = hosts.stream()
                     .limit(Fence.LEAST_VOTERS)
                     .filter(SimulatedHost::isHeard)
@@ -115,11 +115,11 @@ final class World implements Registry {
         return host.isHeard() && leader != null && leader.isHeard() && hasMajority();
     }
 
-    private long delayNs() {
+    long delayNs() {
         return (stormy && random.nextInt(25) == 0 ? random.nextLong(20_000) : 1 + random.nextLong(30)) * MS;
     }
 
-    private boolean isLost() {
+    boolean isLost() {
         return stormy && random.nextInt(40) == 0;
     }
 

@@ -18,6 +18,8 @@ class SimulationTest {
                 List.of(),
                 all.stream().filter(history -> !history.breach().isEmpty()).toList());
         assertTrue(all.stream().mapToInt(History::failovers).sum() > all.size());
+        assertTrue(all.stream().mapToInt(History::departures).sum() > all.size());
+        assertTrue(all.stream().mapToInt(History::copies).sum() > all.size());
     }
 
     @Test
@@ -30,5 +32,11 @@ class SimulationTest {
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             assertTrue(SimulateCommand.finds(bug).isPresent(), bug::name);
         }
+    }
+
+    @Test
+    void aShardThatIsDeletedTooEarlyShowsAsALostChunk() {
+        String breach = SimulateCommand.finds(Bug.EARLY_DELETE).orElseThrow().breach();
+        assertTrue(breach.matches(".* a chunk of shard \\d+ is lost"), breach);
     }
 }

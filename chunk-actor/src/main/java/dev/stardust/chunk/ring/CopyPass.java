@@ -78,7 +78,7 @@ public final class CopyPass {
         Map<String, List<ChunkId>> due = new HashMap<>();
         Map<Integer, List<String>> holders = new HashMap<>();
         for (ChunkId id : ids) {
-            holders.computeIfAbsent(ChunkNode.shardOf(id), this::holders)
+            holders.computeIfAbsent(ChunkNode.shardOf(id), shard -> holders(ring, living, shard))
                     .forEach(host ->
                             due.computeIfAbsent(host, none -> new ArrayList<>()).add(id));
         }
@@ -86,7 +86,8 @@ public final class CopyPass {
         return due;
     }
 
-    private List<String> holders(int shard) {
+    /** The hosts that should have the chunks of a shard. */
+    public static List<String> holders(HashRing ring, Set<String> living, int shard) {
         return ring.readOrder(shard).stream()
                 .filter(living::contains)
                 .limit(ring.snapshot().replication())

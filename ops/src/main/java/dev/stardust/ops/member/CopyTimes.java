@@ -3,7 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.vm.catalog.CopyEntry;
 
 /** When a host gives out copies, as a plain state machine; times are milliseconds of a clock that never goes back. */
-final class CopyTimes {
+public final class CopyTimes {
     /** Hosts often join one after the other. */
     static final long AFTER_CHANGE_MS = 10_000;
 
@@ -21,7 +21,7 @@ final class CopyTimes {
      * @param told what this host has said last
      * @param due what is to be done as things are
      */
-    boolean begins(CopyEntry told, CopyEntry due, long nowMs) {
+    public boolean begins(CopyEntry told, CopyEntry due, long nowMs) {
         if (!due.equals(seen)) {
             long nextMs = nowMs + (told.away().containsAll(due.away()) ? AFTER_CHANGE_MS : AFTER_LOSS_MS);
             // One host that comes and goes must not put off the copies of another that stays away.
@@ -36,7 +36,7 @@ final class CopyTimes {
     }
 
     /** It has ended; should that not have done it, it is tried again. */
-    void ended(long nowMs) {
+    public void ended(long nowMs) {
         dueMs = nowMs + AFTER_FAILURE_MS;
     }
 }

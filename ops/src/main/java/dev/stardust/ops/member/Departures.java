@@ -94,7 +94,7 @@ public record Departures(Member member) {
         Held lost = Held.on(picture, host).withoutCopies(picture);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "start its node again, or give them up by --force");
-            if (picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, host)) {
+            if (mayHaveOnlyCopies(picture, member.chunks().currentRing(), host)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "host " + name
@@ -125,9 +125,13 @@ public record Departures(Member member) {
         return lost;
     }
 
+    /** Whether chunks may be lost with a host that is away. */
+    public static boolean mayHaveOnlyCopies(Picture picture, HashRing ring, String host) {
+        return picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, ring, host);
+    }
+
     /** Whether it had given all its chunks to others since the ring last changed. */
-    private boolean hasGivenCopies(Picture picture, String host) {
-        HashRing ring = member.chunks().currentRing();
+    private static boolean hasGivenCopies(Picture picture, HashRing ring, String host) {
         return picture.find(Kind.COPIES, host)
                 .filter(told -> told.percent() == 100
                         && told.epoch() == ring.epoch()
@@ -197,7 +201,8 @@ public record Departures(Member member) {
         }
     }
 
-    private static void requireDispensable(Picture picture, String self) {
+    /** Refuses a host that may not leave as things are. */
+    public static void requireDispensable(Picture picture, String self) {
         String name = picture.hostName(self);
         picture.requireUpgraded();
         if (picture.hosts().size() == 1) {
@@ -226,7 +231,8 @@ public record Departures(Member member) {
         }
     }
 
-    private static List<Op> forgetting(Picture picture, String host) {
+    /** What takes a host out of the registry. */
+    public static List<Op> forgetting(Picture picture, String host) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
         picture.find(Kind.HOSTS, host)
                 .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));

@@ -1,0 +1,228 @@
+package dev.stardust.chaos.simulation;
+
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.cluster.ring.RingMembership;
+import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.ops.member.Departures;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/**
+ * The ring of chunks while hosts join, leave, are removed and lose their disks. Each chunk has two copies, so only one disk is lost at a
+ * time: the next once its host is removed and {@code cluster status} has all copies in place. Then no chunk may ever be lost.
+ */
+final class SimulatedRing {
+    private static final int COPIES = 2;
+    private static final int MOST_HOSTS = 6;
+    private static final int IMPORTED_AT_ONCE = 4;
+
+    private final World world;
+    private final RingMembership membership;
+
+    /** Also those that are gone. */
+    private final Map<String, SimulatedStore> stores = new TreeMap<>();
+
+    /** By their JSON: one takes longer to make than a hundred steps. */
+    private final Map<String, HashRing> rings = new HashMap<>();
+
+    /** Of each chunk whose import was acknowledged; all are needed. */
+    private final List<Integer> shards = new ArrayList<>();
+
+    private boolean lacksCopies;
+    private int copied;
+    private int departures;
+
+    /** Of the hosts of that world. */
+    SimulatedRing(World world) {
+        this.world = world;
+        membership = new RingMembership(world);
+        world.hosts.forEach(host -> join(host.id));
+        world.hosts.forEach(host -> stores.put(host.id, new SimulatedStore(world, this, host)));
+    }
+
+    int copied() {
+        return copied;
+    }
+
+    /** How many hosts have left or were removed. */
+    int departures() {
+        return departures;
+    }
+
+    SimulatedStore store(String host) {
+        return stores.get(host);
+    }
+
+    int shardOf(int chunk) {
+        return shards.get(chunk);
+    }
+
+    HashRing ringOf(RegistryState state) {
+        return rings.computeIfAbsent(
+                state.get(RingSnapshot.KEY).orElseThrow().value(), json -> HashRing.of(RingSnapshot.fromJson(json)));
+    }
+
+    HashRing join(String host) {
+        membership.join(host, 1, COPIES).toCompletableFuture().join();
+        return ringOf(world.now());
+    }
+
+    HashRing leave(String host) {
+        membership.leave(host).toCompletableFuture().join();
+        return ringOf(world.now());
+    }
+
+    void copy(BitSet chunks, SimulatedStore to) {
+        int before = to.chunks.cardinality();
+        to.chunks.or(chunks);
+        copied += to.chunks.cardinality() - before;
+    }
+
+    /** Imports a few chunks: each goes to the first hosts of its shard's order that take it. */
+    void importChunks() {
+        SimulatedStore importer = any();
+        HashRing ring = importer.ring();
+        for (int n = 0; n < IMPORTED_AT_ONCE && importer.takes(ring); n++) {
+            int shard = world.random.nextInt(HashRing.SHARDS);
+            List<SimulatedStore> takers = ring.readOrder(shard).stream()
+                    .map(stores::get)
+                    .filter(store -> store.takes(ring))
+                    .limit(COPIES)
+                    .toList();
+            if (takers.size() == COPIES) {
+                takers.forEach(store -> store.chunks.set(shards.size()));
+                shards.add(shard);
+            }
+        }
+    }
+
+    /** Something that changes which hosts there are, if it may happen now. */
+    void change() {
+        boolean spare = world.hosts.size() > Fence.LEAST_VOTERS;
+        switch (world.random.nextInt(4)) {
+            case 0 -> addHost();
+            case 1 -> {
+                if (spare) {
+                    any().leave();
+                }
+            }
+            case 2 -> {
+                if (spare && (!lacksCopies || areCopiesInPlace())) {
+                    lacksCopies = true;
+                    destroy(any());
+                }
+            }
+            default -> {
+                if (spare) {
+                    removeUnforced();
+                }
+            }
+        }
+    }
+
+    private SimulatedStore any() {
+        return stores.get(world.hosts.get(world.random.nextInt(world.hosts.size())).id);
+    }
+
+    private void addHost() {
+        if (world.hosts.size() < MOST_HOSTS) {
+            SimulatedHost host = new SimulatedHost(world, "new-" + stores.size());
+            world.hosts.add(host);
+            world.apply(new Txn(world.id(), List.of(), List.of(host.entry())));
+            stores.put(host.id, new SimulatedStore(world, this, host));
+            host.heal();
+        }
+    }
+
+    /** {@code node rm} of each host that is away, whose disk may be sound: whether that is safe is the product's to say. */
+    private void removeUnforced() {
+        for (SimulatedHost host : List.copyOf(world.hosts)) {
+            Picture picture = world.picture();
+            // Of a disk that was lost seconds ago it cannot know.
+            boolean unnoticed = world.hosts.stream()
+                    .anyMatch(any -> any.isGone() && picture.living().contains(any.id));
+            if (!unnoticed
+                    && !picture.living().contains(host.id)
+                    && (world.bug == Bug.NO_COPY_CHECK
+                            || !Departures.mayHaveOnlyCopies(picture, ringOf(world.now()), host.id))) {
+                remove(host);
+                return;
+            }
+        }
+    }
+
+    /** {@code node rm --force} of a host whose disk is lost, once its lease is over. */
+    void removeLost() {
+        world.hosts.stream()
+                .filter(host -> host.isGone() && !world.picture().living().contains(host.id))
+                .toList()
+                .forEach(this::remove);
+    }
+
+    private void remove(SimulatedHost host) {
+        lacksCopies = true;
+        leave(host.id);
+        left(stores.get(host.id));
+    }
+
+    /** A host is out of the ring, and is forgotten with all that it has. */
+    void left(SimulatedStore store) {
+        departures++;
+        world.apply(new Txn(world.id(), List.of(), Departures.forgetting(world.picture(), store.host.id)));
+        world.hosts.remove(store.host);
+        destroy(store);
+    }
+
+    private void destroy(SimulatedStore store) {
+        store.host.endForGood();
+        store.chunks.clear();
+        requireNoneLost();
+    }
+
+    /** As {@code cluster status} tells it, of hosts that all live. */
+    private boolean areCopiesInPlace() {
+        Picture picture = world.picture();
+        CopyEntry due = CopyEntry.due(ringOf(world.now()).snapshot(), picture);
+        return world.hosts.stream()
+                .allMatch(host -> !host.isGone()
+                        && picture.living().contains(host.id)
+                        && picture.find(Kind.COPIES, host.id)
+                                .filter(told -> told.percentOf(due) == 100)
+                                .isPresent());
+    }
+
+    /** After each step that has deleted anything. */
+    void requireNoneLost() {
+        requireCopies(1, " is lost");
+    }
+
+    /** Of a cluster that has been well for a while. */
+    void atRest() {
+        world.invariants.require(
+                areCopiesInPlace(),
+                () -> "copies are not in place, though all is well: "
+                        + new TreeMap<>(world.picture().all(Kind.COPIES)));
+        requireCopies(COPIES, " lacks a copy, though all are said to be in place");
+    }
+
+    private void requireCopies(int least, String otherwise) {
+        IntStream.range(0, shards.size())
+                .forEach(chunk -> world.invariants.require(
+                        stores.values().stream()
+                                        .filter(store -> store.chunks.get(chunk))
+                                        .count()
+                                >= least,
+                        () -> "a chunk of shard " + shardOf(chunk) + otherwise));
+    }
+}

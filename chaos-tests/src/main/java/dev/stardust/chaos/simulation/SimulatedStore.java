@@ -1,0 +1,197 @@
+package dev.stardust.chaos.simulation;
+
+import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.ops.member.CopyTimes;
+import dev.stardust.ops.member.Departures;
+import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** A host's chunks, which are numbers. It gives copies of them and leaves as {@code CopyKeeper} and {@link Departures} do, by their decisions. */
+final class SimulatedStore {
+    private static final long LOOK_NS = 2_000 * World.MS;
+    private static final long PATIENCE_NS = 20_000 * World.MS;
+    private static final int TRIES = 3;
+    private static final CopyEntry NOTHING_TOLD = new CopyEntry(0, Set.of(), 0, "");
+
+    final SimulatedHost host;
+
+    /** On its disk. */
+    final BitSet chunks = new BitSet();
+
+    private final World world;
+    private final SimulatedRing all;
+    private int life = -1;
+    private CopyTimes times;
+    private HashRing ring;
+    private boolean copies;
+    private boolean leaves;
+
+    SimulatedStore(World world, SimulatedRing all, SimulatedHost host) {
+        this.world = world;
+        this.all = all;
+        this.host = host;
+        ring = all.ringOf(world.now());
+        world.every(LOOK_NS + world.random.nextLong(World.MS), this::look);
+    }
+
+    /** The newest that it knows. */
+    HashRing ring() {
+        return ring;
+    }
+
+    /** Whether it takes chunks from a host that goes by that ring. */
+    boolean takes(HashRing theirs) {
+        return host.works() && host.isHeard() && host.hears() && ring.epoch() == theirs.epoch();
+    }
+
+    private void learn(HashRing told) {
+        if (told.epoch() <= ring.epoch()) {
+            return;
+        }
+        ring = told;
+        if (world.bug == Bug.EARLY_DELETE) {
+            chunks.stream()
+                    .filter(chunk -> !ring.owns(host.id, all.shardOf(chunk)))
+                    .boxed()
+                    .toList()
+                    .forEach(chunks::clear);
+            all.requireNoneLost();
+        }
+    }
+
+    private void look() {
+        if (!host.works()) {
+            return;
+        }
+        if (life != host.life()) {
+            life = host.life();
+            times = new CopyTimes();
+            copies = false;
+            leaves = false;
+        }
+        learn(all.ringOf(host.seen()));
+        if (ring.members().contains(host.id)) {
+            keepCopies(host.picture());
+        } else if (!leaves) {
+            world.ask(host, () -> host.isGone() || leaves ? ring : all.join(host.id), this::learn);
+        }
+    }
+
+    private void keepCopies(Picture picture) {
+        CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
+        if (!copies
+                && times.begins(
+                        picture.find(Kind.COPIES, host.id).orElse(NOTHING_TOLD), due, world.nowNs() / World.MS)) {
+            copies = true;
+            pass(ring, picture.living(), whole -> {
+                copies = false;
+                times.ended(world.nowNs() / World.MS);
+                world.send(
+                        host,
+                        new Change<>(List.of(), List.of(Kind.COPIES.put(host.id, due.at(whole ? 100 : 0, ""))), null),
+                        applied -> {});
+            });
+        }
+    }
+
+    /** A {@link CopyPass}; tells whether all hosts have taken theirs. */
+    private void pass(HashRing by, Set<String> living, Consumer<Boolean> ended) {
+        NavigableMap<String, BitSet> due = new TreeMap<>();
+        chunks.stream().forEach(chunk -> CopyPass.holders(by, living, all.shardOf(chunk))
+                .forEach(holder ->
+                        due.computeIfAbsent(holder, none -> new BitSet()).set(chunk)));
+        due.remove(host.id);
+        offer(by, due, 1, true, ended);
+    }
+
+    /** To one host after the other. */
+    private void offer(
+            HashRing by, NavigableMap<String, BitSet> due, int tried, boolean whole, Consumer<Boolean> ended) {
+        if (due.isEmpty()) {
+            ended.accept(whole);
+            return;
+        }
+        Consumer<SimulatedStore> arrives = host.inThisLife(other -> {
+            boolean taken = host.isHeard() && other.takes(by) && !world.isLost();
+            if (taken) {
+                BitSet batch = due.firstEntry().getValue();
+                batch.and(chunks);
+                all.copy(batch, other);
+            }
+            if (taken || tried == TRIES) {
+                due.pollFirstEntry();
+                offer(by, due, 1, whole && taken, ended);
+            } else {
+                offer(by, due, tried + 1, whole, ended);
+            }
+        });
+        world.after((tried == 1 ? 0 : LOOK_NS / 2) + world.delayNs(), () -> arrives.accept(all.store(due.firstKey())));
+    }
+
+    /** {@code node leave}: it hands its chunks over before and after it is out of the ring, and then its disk is gone. */
+    void leave() {
+        if (!host.works() || life != host.life() || leaves) {
+            return;
+        }
+        leaves = true;
+        whileDispensable(picture -> {
+            Set<String> others = new HashSet<>(picture.living());
+            others.remove(host.id);
+            pass(ring, others, goesOn(this::leaveRing));
+        });
+    }
+
+    private void leaveRing() {
+        ask(() -> host.isGone() ? ring : all.leave(host.id), without -> {
+            learn(without);
+            pass(without, without.members(), goesOn(() -> whileDispensable(picture -> all.left(this))));
+        });
+    }
+
+    private Consumer<Boolean> goesOn(Runnable next) {
+        return whole -> {
+            leaves = whole;
+            if (whole) {
+                next.run();
+            }
+        };
+    }
+
+    private void whileDispensable(Consumer<Picture> next) {
+        ask(world::picture, picture -> {
+            try {
+                Departures.requireDispensable(picture, host.id);
+            } catch (ClusterException refused) {
+                leaves = false;
+                return;
+            }
+            next.accept(picture);
+        });
+    }
+
+    /** Without an answer in time it stays. */
+    private <T> void ask(Supplier<T> there, Consumer<T> answered) {
+        AtomicBoolean over = new AtomicBoolean();
+        Consumer<Optional<T>> first = host.inThisLife(answer -> {
+            if (!over.getAndSet(true)) {
+                answer.ifPresentOrElse(answered, () -> leaves = false);
+            }
+        });
+        world.ask(host, there, answer -> first.accept(Optional.of(answer)));
+        world.after(PATIENCE_NS, () -> first.accept(Optional.empty()));
+    }
+}
