@@ -48,6 +48,8 @@ class HostsComeAndGoTest {
                             Files.write(folder.resolve("unread"), unread).toString())
                     .ok();
             drainAlone(cli);
+            long chunks = nodes.client(first).get("/cluster").path("chunks").asLong();
+            assertTrue(cli.run("cluster", "status").ok().out().contains(" " + chunks + " chunks have only one copy\n"));
 
             int ports = LocalCluster.freePortBase(3);
             Member second = join("node-2", ports);
@@ -62,12 +64,15 @@ class HostsComeAndGoTest {
             Cli.of(nodes, first).run("node", "leave").refused(4, "VM idle");
             cli.run("node", "rm", "node-1").refused(4, "is alive");
             awaitCopies(last);
+            assertEquals(0, singleCopies(last));
 
             LocalCluster.killHost(first);
             LocalCluster.await(
                     "it is dead",
                     LIMIT_MS,
                     () -> nodes.client(last).get("/cluster").path("alive").asInt() == 3);
+            LocalCluster.await(
+                    "the others have counted what it shared with them", LIMIT_MS, () -> singleCopies(last) > 0);
             cli.run("node", "rm", "node-1").refused(4, "VM idle", "--force");
             assertEquals(
                     "node-1\nlost: VM idle\n",
@@ -127,5 +132,13 @@ class HostsComeAndGoTest {
                 "copies are in place",
                 LIMIT_MS,
                 () -> nodes.client(asked).get("/cluster").required("copying").isEmpty());
+    }
+
+    private long singleCopies(Member asked) {
+        return nodes.client(asked)
+                .get("/cluster")
+                .required("singleCopies")
+                .path("chunks")
+                .asLong();
     }
 }

@@ -9,7 +9,9 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.ring.HashRing;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +22,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * Offers each chunk of this host to the hosts that should have it: the first of its shard's order that live. Only what they lack is read and
@@ -31,14 +34,14 @@ public final class CopyPass {
 
     private final ChunkNode node;
     private final HashRing ring;
-    private final Set<String> living;
+    private final Holders holders;
     private final long bytesPerSecond;
 
     /** @param bytesPerSecond 0 for no limit */
     public CopyPass(ChunkNode node, HashRing ring, Set<String> living, long bytesPerSecond) {
         this.node = node;
         this.ring = ring;
-        this.living = Set.copyOf(living);
+        this.holders = new Holders(ring, living);
         this.bytesPerSecond = bytesPerSecond;
     }
 
@@ -49,16 +52,23 @@ public final class CopyPass {
      * @throws IOException that names a host which did not take them, as none does once the ring has changed
      */
     public void run(Progress progress) throws IOException {
+        run(progress, given -> {});
+    }
+
+    /** The same; {@code given} hears of chunks that another host has by now, of each once, before the progress that they are in. */
+    public void run(Progress progress, Consumer<Collection<ChunkId>> given) throws IOException {
         ChunkStore store = node.store();
         Map<String, IOException> failed = new TreeMap<>();
         long done = 0;
         for (int segment : store.segmentNumbers()) {
             List<ChunkId> ids = store.chunksIn(segment);
+            Set<ChunkId> elsewhere = new HashSet<>();
             for (Map.Entry<String, List<ChunkId>> due : byHost(ids).entrySet()) {
                 try {
                     for (List<ChunkId> batch :
                             failed.containsKey(due.getKey()) ? List.<List<ChunkId>>of() : Batches.of(due.getValue())) {
                         new Pace(bytesPerSecond).took(offer(due.getKey(), batch));
+                        elsewhere.addAll(batch);
                     }
                 } catch (CompletionException e) {
                     failed.put(
@@ -66,6 +76,7 @@ public final class CopyPass {
                             new IOException("host " + due.getKey() + " takes no copies: " + Causes.text(e), e));
                 }
             }
+            given.accept(elsewhere);
             done += ids.size();
             progress.bytes(done, Math.max(done, store.stats().chunks()));
         }
@@ -74,23 +85,21 @@ public final class CopyPass {
         }
     }
 
+    /** Who has the chunks once it has run. */
+    public Holders holders() {
+        return holders;
+    }
+
     private Map<String, List<ChunkId>> byHost(List<ChunkId> ids) {
         Map<String, List<ChunkId>> due = new HashMap<>();
-        Map<Integer, List<String>> holders = new HashMap<>();
+        Map<Integer, List<String>> byShard = new HashMap<>();
         for (ChunkId id : ids) {
-            holders.computeIfAbsent(ChunkNode.shardOf(id), this::holders)
+            byShard.computeIfAbsent(ChunkNode.shardOf(id), holders::of)
                     .forEach(host ->
                             due.computeIfAbsent(host, none -> new ArrayList<>()).add(id));
         }
         due.remove(node.host());
         return due;
-    }
-
-    private List<String> holders(int shard) {
-        return ring.readOrder(shard).stream()
-                .filter(living::contains)
-                .limit(ring.snapshot().replication())
-                .toList();
     }
 
     /** Gives how many bytes were sent. A chunk that is found damaged fails one try, and is not here at the next. */

@@ -4,6 +4,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Made;
 import java.io.PrintWriter;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -90,6 +91,11 @@ final class ClusterCommand {
             out.println("VMs       " + s.vms());
             out.println("images    " + s.images());
             out.println("chunks    " + s.chunks() + " on this node, " + Units.bytes(s.storedBytes()));
+            if (s.singleCopies() != null) {
+                List<String> uncounted = s.singleCopies().uncounted();
+                out.println("single    " + s.singleCopies().chunks() + " chunks have only one copy"
+                        + (uncounted.isEmpty() ? "" : "; not counted yet on " + String.join(", ", uncounted)));
+            }
             if (s.copying() != null && s.copying().isEmpty()) {
                 out.println("copies    in place");
             } else if (s.copying() != null) {

@@ -2,6 +2,8 @@ package dev.stardust.ops.member;
 
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.chunk.ring.Holders;
+import dev.stardust.chunk.ring.SingleChunks;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
@@ -15,6 +17,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +36,15 @@ final class CopyKeeper implements AutoCloseable {
     private final CopyTimes times = new CopyTimes();
     private final ScheduledExecutorService thread = Daemons.one("copies");
 
+    /** Who had this host's chunks when they were last all in place; null if that is not known. */
+    private Holders copied;
+
+    /** What was due when {@link #single} was counted; null while all copies are in place. */
+    private CopyEntry countedFor;
+
+    private SingleChunks single;
+    private boolean isCountTold;
+
     /** @param bytesPerSecond 0 if it is to copy nothing */
     CopyKeeper(String host, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {
         this.host = host;
@@ -47,13 +59,47 @@ final class CopyKeeper implements AutoCloseable {
             Picture picture = catalog.now();
             HashRing ring = chunks.currentRing();
             CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
-            if (ring.members().contains(host)
-                    && times.begins(picture.find(Kind.COPIES, host).orElse(NONE), due, nowMs())) {
+
+            if (!ring.members().contains(host)) {
+                return;
+            }
+            CopyEntry told = picture.find(Kind.COPIES, host).orElse(NONE);
+            boolean begins = times.begins(told, due, nowMs());
+            if (told.percent() == 100 && told.epoch() == ring.epoch()) {
+                copied = new Holders(ring, without(ring.members(), told.away()));
+            }
+            if (told.percentOf(due) == 100) {
+                countedFor = null;
+                return;
+            }
+            if (!due.equals(countedFor)) {
+                single = count(without(picture.living(), Set.of(host)));
+                countedFor = due;
+                isCountTold = false;
+            }
+            if (!isCountTold) {
+                tell(told);
+            }
+            if (begins) {
                 copy(new CopyPass(chunks, ring, picture.living(), bytesPerSecond), due);
             }
-        } catch (RuntimeException e) {
+        } catch (IOException | RuntimeException e) {
             LOG.info("copies of chunks have to wait: {}", Causes.text(e));
         }
+    }
+
+    private SingleChunks count(Set<String> others) throws IOException {
+        try {
+            return SingleChunks.count(chunks.store(), copied, others);
+        } catch (IOException e) {
+            // The pass is to run all the same: it gives out what can be read, and tells of the rest.
+            LOG.warn("all chunks count as single, since the store cannot be walked: {}", e.getMessage());
+            return SingleChunks.count(chunks.store(), null, others);
+        }
+    }
+
+    private static Set<String> without(Set<String> hosts, Set<String> others) {
+        return hosts.stream().filter(one -> !others.contains(one)).collect(Collectors.toSet());
     }
 
     private void copy(CopyPass pass, CopyEntry due) {
@@ -62,7 +108,9 @@ final class CopyKeeper implements AutoCloseable {
                 tell(due.at(0, "it was started with --copy-mibs 0"));
                 return;
             }
-            pass.run((done, total) -> tell(due.at((int) (99 * done / Math.max(1, total)), "")));
+            single.anew();
+            pass.run((done, total) -> tell(due.at((int) (99 * done / Math.max(1, total)), "")), single::given);
+            copied = pass.holders();
             tell(due.at(100, ""));
         } catch (IOException e) {
             if (!thread.isShutdown()) {
@@ -75,15 +123,16 @@ final class CopyKeeper implements AutoCloseable {
     }
 
     private void tell(CopyEntry now) {
+        SingleCount count = new SingleCount(countedFor.epoch(), countedFor.away(), single.left());
+        // While a pass runs the count goes along with each percent: not a write for each segment.
         if (catalog.now()
                 .find(Kind.COPIES, host)
-                .filter(told -> !told.equals(now))
+                .filter(told -> !told.equals(now) || !isCountTold)
                 .isPresent()) {
-            catalog.change(
-                            "telling of copies",
-                            picture -> new Change<>(List.of(), List.of(Kind.COPIES.put(host, now)), null))
+            catalog.change("telling of copies", picture -> new Change<>(List.of(), List.of(count.put(host, now)), null))
                     .toCompletableFuture()
                     .join();
+            isCountTold = true;
         }
     }
 

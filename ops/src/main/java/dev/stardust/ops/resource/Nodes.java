@@ -76,6 +76,13 @@ public final class Nodes {
     public record Copying(String host, int percent, String problem) {}
 
     /**
+     * How many chunks only one living host has.
+     *
+     * @param uncounted hosts whose chunks are not in that: they still count, or are of an older version
+     */
+    public record SingleCopies(long chunks, List<String> uncounted) {}
+
+    /**
      * A node.
      *
      * @param state {@code standby}, {@code starting} or {@code member}
@@ -163,7 +170,40 @@ public final class Nodes {
             Long ringEpoch,
             Integer replication,
             List<Copying> copying,
-            Boolean tls) {
+            Boolean tls,
+            SingleCopies singleCopies) {
+        /** As a version tells it that counts no copies. */
+        public Cluster(
+                String uuid,
+                String leader,
+                long term,
+                int hosts,
+                int alive,
+                int vms,
+                int images,
+                long chunks,
+                long storedBytes,
+                Long ringEpoch,
+                Integer replication,
+                List<Copying> copying,
+                Boolean tls) {
+            this(
+                    uuid,
+                    leader,
+                    term,
+                    hosts,
+                    alive,
+                    vms,
+                    images,
+                    chunks,
+                    storedBytes,
+                    ringEpoch,
+                    replication,
+                    copying,
+                    tls,
+                    null);
+        }
+
         /** As an older version tells it. */
         public Cluster(
                 String uuid,

@@ -7,6 +7,7 @@ import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.HostNames;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Admitted;
 import dev.stardust.ops.resource.Nodes.Cluster;
@@ -17,9 +18,12 @@ import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -81,8 +85,31 @@ final class ClusterRoutes {
                     ring.map(RingSnapshot::replication).orElse(null),
                     ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
                             .orElse(null),
-                    member.speaksTls());
+                    member.speaksTls(),
+                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                            .orElse(null));
         });
+    }
+
+    /** Adds up what the hosts have told: no chunk is looked at. */
+    private static Nodes.SingleCopies singleCopies(Member member, Picture picture, CopyEntry due) {
+        if (picture.living().equals(Set.of(member.identity().hostId()))) {
+            return new Nodes.SingleCopies(member.store().stats().chunks(), List.of());
+        }
+        long chunks = 0;
+        List<String> uncounted = new ArrayList<>();
+        for (String host : picture.living()) {
+            if (picture.find(Kind.COPIES, host)
+                    .filter(told -> told.percentOf(due) == 100)
+                    .isEmpty()) {
+                OptionalLong told = SingleCount.toldBy(host, member.registry().now(), due);
+                chunks += told.orElse(0);
+                if (told.isEmpty()) {
+                    uncounted.add(picture.hostName(host));
+                }
+            }
+        }
+        return new Nodes.SingleCopies(chunks, uncounted);
     }
 
     private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
