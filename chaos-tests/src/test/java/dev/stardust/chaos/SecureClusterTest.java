@@ -72,6 +72,8 @@ class SecureClusterTest {
 
             LocalCluster.killHost(first);
             LocalCluster.killHost(second);
+            there.type("run --name more").refused(5, "no majority", "nothing was done");
+            assertTrue(there.out("cluster status").contains("no majority answers"));
             there.await("/cluster/standing", "member", "false");
             there.type("run --name more").refused(5, "no majority", "cluster recover");
             assertTrue(there.out("ps").matches("(?s).*web +running.*"));

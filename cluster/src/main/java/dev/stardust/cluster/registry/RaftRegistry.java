@@ -44,6 +44,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private final RaftHost host;
     private final RaftCaller caller;
     private final RaftMembers members;
+    private final MajorityCheck majority;
 
     private RaftRegistry(RaftSettings settings, Credentials credentials) throws IOException {
         this.settings = settings;
@@ -59,6 +60,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         }
         caller = new RaftCaller(host, thread);
         members = new RaftMembers(host, caller);
+        majority = new MajorityCheck(host, caller);
         var unused = guard.scheduleWithFixedDelay(
                 () -> host.restartIfClosed(System.nanoTime()), CHECK_MS, CHECK_MS, TimeUnit.MILLISECONDS);
     }
@@ -202,6 +204,14 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     public CompletionStage<Boolean> replaceVoter(String peerId, Collection<String> heirs) {
         return members.change(now -> now.replacing(peerId, heirs), MEMBERS_DEADLINE_MS, "replacing voter " + peerId)
                 .thenApply(now -> !now.votes(peerId));
+    }
+
+    /**
+     * Whether a majority of the voters can be reached, as it can during an election and on busy machines. Blocks for as long as a read
+     * takes, and for a second and a half if there is none.
+     */
+    public boolean reachesMajority() {
+        return majority.isReached();
     }
 
     /** Ids of the peers that vote, as far as this node knows. */

@@ -175,6 +175,7 @@ class RaftRegistryTest {
 
         until("n4 knows that it votes", () -> peers.running.get("n4").voters().contains("n4"));
         peers.stop("n1");
+        assertTrue(peers.running.get("n2").reachesMajority(), "two of three are there, though none of them leads yet");
         assertTrue(get(peers.running.get(peers.leader()).commit(TestPeers.put("k", "of two")))
                 .applied());
         peers.start(peers.joining("n1").existing());

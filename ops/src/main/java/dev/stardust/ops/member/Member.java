@@ -386,6 +386,11 @@ public final class Member implements AutoCloseable {
         return Fence.nowNs() - leaseUntilNs > 0;
     }
 
+    /** The same, or that none can be reached while the lease still lasts; blocks for a moment. */
+    public boolean lacksMajority() {
+        return isCutOff() || !registry.reachesMajority();
+    }
+
     LeaseKeeper lease() {
         return lease;
     }

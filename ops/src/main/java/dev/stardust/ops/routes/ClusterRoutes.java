@@ -24,6 +24,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -61,9 +62,16 @@ final class ClusterRoutes {
                 .thenApply(role -> new Admitted(role.name().toLowerCase(Locale.ROOT)));
     }
 
+    private static CompletionStage<Picture> shown(Member member, boolean cutOff) {
+        return cutOff
+                ? CompletableFuture.completedStage(member.catalog().now())
+                : member.catalog().shown();
+    }
+
     private CompletionStage<Cluster> cluster() {
         Member member = node.get();
-        return member.catalog().shown().thenApply(picture -> {
+        boolean cutOff = member.lacksMajority();
+        return shown(member, cutOff).thenApply(picture -> {
             StoreStats stats = member.store().stats();
             Optional<RingSnapshot> ring =
                     member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
@@ -71,7 +79,7 @@ final class ClusterRoutes {
                     member.identity().cluster(),
                     member.registry()
                             .leader()
-                            .filter(known -> !member.isCutOff())
+                            .filter(known -> !cutOff)
                             .map(picture::hostName)
                             .orElse(Nodes.NO_LEADER),
                     member.registry().leaderTerm().orElse(0),
@@ -125,11 +133,12 @@ final class ClusterRoutes {
 
     private CompletionStage<Host[]> hosts() {
         Member member = node.get();
-        return member.catalog().shown().thenApply(picture -> {
+        boolean cutOff = member.lacksMajority();
+        return shown(member, cutOff).thenApply(picture -> {
             List<String> voters = member.registry().voters();
             String leader = member.registry().leader().orElse("");
             return HostView.of(picture).stream()
-                    .map(view -> host(member, picture, view, role(view.id(), leader, voters)))
+                    .map(view -> host(member, picture, view, role(view.id(), leader, voters), cutOff))
                     .toArray(Host[]::new);
         });
     }
@@ -138,7 +147,7 @@ final class ClusterRoutes {
         return host.equals(leader) ? "leader" : voters.contains(host) ? "voter" : "listener";
     }
 
-    private static Host host(Member member, Picture picture, HostView view, String role) {
+    private static Host host(Member member, Picture picture, HostView view, String role, boolean cutOff) {
         var entry = picture.hosts().get(view.id());
         return new Host(
                 view.id(),
@@ -152,8 +161,7 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE ->
-                        member.isCutOff() ? "as known last: no majority answers" : view.drained() ? "drained" : "";
+                    case ALIVE -> cutOff ? "as known last: no majority answers" : view.drained() ? "drained" : "";
                     case STOPPED -> "its node was stopped; its VMs run on";
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
                 });

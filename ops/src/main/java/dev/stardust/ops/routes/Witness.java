@@ -35,6 +35,9 @@ final class Witness implements Routes.Around {
     private static final Pattern LOCAL = Pattern.compile(
             "/cluster/(recover|rejoin|secure|authority|tokens|enrol)|/vms/\\{vm}/(stop|start|shut-down|power-button|balloon|signal|console|sessions|copies).*");
 
+    /** What only looks, but not without a majority. */
+    private static final Pattern CURRENT = Pattern.compile("/rebalance|/nodes/\\{host}/drain");
+
     private static final long MAJORITY_MS = 2_000;
     private static final long NEXT_REQUEST_S = 15;
     private static final Pattern BRACES = Pattern.compile("\\{(\\w+)}");
@@ -51,11 +54,18 @@ final class Witness implements Routes.Around {
     public <Q, A> CompletionStage<A> around(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Member member = node.get().orElse(null);
-        if (member == null || operation.method().equals("GET")) {
+
+        boolean looks = operation.method().equals("GET");
+        if (member == null || (looks && !CURRENT.matcher(operation.path()).matches())) {
             return work.get();
         }
-        if (!member.isCutOff() || LOCAL.matcher(operation.path()).matches()) {
-            return witnessed(member, operation, call, work);
+        Supplier<CompletionStage<A>> passed = looks ? work : () -> witnessed(member, operation, call, work);
+        if (LOCAL.matcher(operation.path()).matches()) {
+            return passed.get();
+        }
+        if (!member.isCutOff()) {
+            // On this thread: what a job refuses at once is to be the answer to the request that begins it.
+            return member.registry().reachesMajority() ? passed.get() : CompletableFuture.failedFuture(noMajority());
         }
         return member.catalog()
                 .current()
@@ -63,12 +73,16 @@ final class Witness implements Routes.Around {
                 .copy()
                 .orTimeout(MAJORITY_MS, TimeUnit.MILLISECONDS)
                 .exceptionally(silent -> {
-                    throw new ClusterException(
-                            ErrorCode.TIMEOUT,
-                            "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
-                                    + " or 'stardust cluster recover' if they are lost");
+                    throw noMajority();
                 })
-                .thenComposeAsync(there -> witnessed(member, operation, call, work), member.blocking());
+                .thenComposeAsync(there -> passed.get(), member.blocking());
+    }
+
+    private static ClusterException noMajority() {
+        return new ClusterException(
+                ErrorCode.TIMEOUT,
+                "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
+                        + " or 'stardust cluster recover' if they are lost");
     }
 
     private <Q, A> CompletionStage<A> witnessed(

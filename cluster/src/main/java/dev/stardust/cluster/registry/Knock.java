@@ -1,0 +1,77 @@
+package dev.stardust.cluster.registry;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.channels.UnresolvedAddressException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Finds out whether voters are there at all, by connecting to their ports. A host's kernel answers that also while its node elects, is
+ * busy, or is of another version; nobody does where the node has ended, or the host is off or cut off.
+ */
+final class Knock {
+    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    /** Between two tries at a port that refuses: a server may be starting anew. */
+    private static final long AGAIN_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private final String address;
+    private SocketChannel channel;
+    private long nextNs = System.nanoTime();
+
+    private Knock(String address) {
+        this.address = address;
+    }
+
+    /** Whether so many of these {@code host:port} answer within the time; blocks until that is known. */
+    static boolean isAnswered(List<String> addresses, int needed, long withinMs) {
+        List<Knock> knocks = addresses.stream().map(Knock::new).toList();
+        long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(withinMs);
+        try {
+            for (boolean first = true; ; first = false) {
+                // The last look is after the end, and never the first: a pause of this process is no silence of others.
+                boolean last = !first && System.nanoTime() - endNs >= 0;
+                if (knocks.stream().filter(Knock::look).count() >= needed) {
+                    return true;
+                }
+                if (last) {
+                    return false;
+                }
+                LockSupport.parkNanos(LOOK_NS);
+            }
+        } finally {
+            knocks.forEach(Knock::hangUp);
+        }
+    }
+
+    private boolean look() {
+        try {
+            if (channel == null && System.nanoTime() - nextNs >= 0) {
+                channel = SocketChannel.open();
+                channel.configureBlocking(false);
+                int colon = address.lastIndexOf(':');
+                channel.connect(new InetSocketAddress(
+                        address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))));
+            }
+            return channel != null && channel.finishConnect();
+        } catch (IOException | UnresolvedAddressException e) {
+            hangUp();
+            nextNs = System.nanoTime() + AGAIN_NS;
+            return false;
+        }
+    }
+
+    private void hangUp() {
+        try {
+            if (channel != null) {
+                channel.close();
+            }
+        } catch (IOException e) {
+            // Nothing was sent that could be lost.
+        }
+        channel = null;
+    }
+}
