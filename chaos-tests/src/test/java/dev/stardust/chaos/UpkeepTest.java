@@ -152,7 +152,8 @@ class UpkeepTest {
         String third = operator.of("app-3", "uptimeMs");
         Cli.Answer bad = operator.with("deploy", file("shop", update, apart + "run_s=1"));
         assertTrue(
-                bad.code() == 1
+                bad.code() == 6
+                        && bad.err().contains("app-1 is being changed\n")
                         && bad.err().contains("app-1: it has ended")
                         && bad.err().contains("rolled back: 2 changed VMs"),
                 bad::toString);
@@ -165,8 +166,11 @@ class UpkeepTest {
         assertEquals("stopped", operator.of("app-2", "state"));
         operator.out("deployment rollback shop");
         assertEquals("running", operator.of("app-2", "state"));
-        assertTrue(operator.out("deployment history shop")
-                .matches("(?s).*\n1 .*by plan " + id + "\n2 .*scale to app=1\n3 .*rollback to 1\n"));
+        assertTrue(
+                operator.out("deployment history shop")
+                        .matches(
+                                "(?s).*\n1 .*by plan " + id
+                                        + "\n2 .*deploy of file.yaml, rolled back to 1: app-.: it has ended.*\n3 .*scale to app=1\n4 .*rollback to 2\n"));
         operator.out("deployment quota shop --memory 100MiB");
         operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "over its quota");
         operator.type("deployment rm shop").refused(4, "--force");

@@ -7,14 +7,17 @@ import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Operation;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "deployment",
@@ -99,6 +102,19 @@ final class DeploymentCommand {
 
     /** One that deploys. */
     abstract static class Deploying extends OnOne<Plan> {
+        @Spec
+        private CommandSpec command;
+
+        <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body) {
+            return ApiClient.read(
+                    Jobs.await(
+                            client,
+                            client.tree(operation, body, "", name),
+                            "",
+                            new UpdateNews(command.commandLine().getErr())),
+                    Plan.class);
+        }
+
         @Override
         void show(PrintWriter out, Plan plan) {
             PsCommand.table(plan.vms()).print(out);
@@ -116,7 +132,7 @@ final class DeploymentCommand {
 
         @Override
         Plan ask(ApiClient client) {
-            return Jobs.result(client, Deployments.SCALE, new Deployments.Scale(counts), "", name);
+            return follow(client, Deployments.SCALE, new Deployments.Scale(counts));
         }
     }
 
@@ -134,7 +150,7 @@ final class DeploymentCommand {
 
         @Override
         Plan ask(ApiClient client) {
-            return Jobs.result(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision), "", name);
+            return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision));
         }
     }
 

@@ -64,9 +64,21 @@ public final class Deployments {
      * @param total of so many
      * @param vms how they are in the end
      * @param id of one that is kept
+     * @param news the last things that a rolling update has done, while it goes on
      */
     public record Plan(
-            String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
+            String deployment,
+            List<Change> changes,
+            Integer done,
+            Integer total,
+            List<Vms.Vm> vms,
+            String id,
+            List<String> news) {
+        /** One without news. */
+        public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
+            this(deployment, changes, done, total, vms, id, null);
+        }
+
         /** One that is not kept. */
         public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms) {
             this(deployment, changes, done, total, vms, null);

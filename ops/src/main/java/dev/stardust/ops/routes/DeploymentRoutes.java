@@ -249,7 +249,15 @@ final class DeploymentRoutes {
                     return leader.follow(
                                     decision,
                                     progress -> job.partial(new Plan(
-                                            deployment, accepted.changes(), progress.done(), progress.total(), null)))
+                                            deployment,
+                                            accepted.changes(),
+                                            progress.done(),
+                                            progress.total(),
+                                            null,
+                                            null,
+                                            progress.message().isEmpty()
+                                                    ? null
+                                                    : progress.message().lines().toList())))
                             .thenCompose(done -> vms.list())
                             .thenApply(all -> withVms(accepted, all));
                 });

@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -134,7 +135,7 @@ final class HistoryRoutes {
 
     private CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
         return history(name).thenCompose(all -> {
-            Integer wanted = number == null ? all.lowerKey(all.lastKey()) : number;
+            Integer wanted = number == null ? before(all) : number;
             if (wanted == null || !all.containsKey(wanted)) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
@@ -143,6 +144,17 @@ final class HistoryRoutes {
             }
             return again(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
+    }
+
+    /** The last revision that is another than the present one, which an update that was rolled back repeats; or null. */
+    static Integer before(NavigableMap<Integer, Revision> all) {
+        Revision now = all.lastEntry().getValue();
+        return all.descendingMap().entrySet().stream()
+                .filter(old -> !Arrays.equals(old.getValue().packed(), now.packed())
+                        || !old.getValue().counts().equals(now.counts()))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
     }
 
     private CompletionStage<Plan> again(

@@ -72,7 +72,7 @@ final class Deployment {
             undo().whenComplete((done, failure) -> undone(failure));
             return;
         }
-        progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total()));
+        progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.news()));
         if (steps.ended()) {
             if (steps.code() == null) {
                 over.complete(null);
@@ -228,7 +228,9 @@ final class Deployment {
     /** A host that did not answer finds out by itself, when it reads the registry, that it has no such VM. */
     private CompletionStage<Void> undo() {
         List<CompletableFuture<?>> undone = new ArrayList<>();
-        undone.add(catalog.change("taking new VMs back", picture -> plan.undo())
+        Optional<String> why = steps.rolledBackFor();
+        undone.add(catalog.change("taking new VMs back", picture -> why.map(plan::rollBack)
+                        .orElseGet(plan::undo))
                 .thenCompose(done -> dropCopiedVolumes())
                 .toCompletableFuture());
         for (Step step : plan.rewritten()) {

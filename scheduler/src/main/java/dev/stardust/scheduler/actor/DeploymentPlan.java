@@ -431,14 +431,17 @@ public final class DeploymentPlan {
             then.add(
                     Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
         }
-        revision().ifPresent(number -> {
-            then.add(Kind.REVISIONS.put(Revision.name(deployment, number), options.revision()));
-            Revision.all(picture, deployment)
-                    .headMap(number - REVISIONS, true)
-                    .keySet()
-                    .forEach(old -> then.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
-        });
+        revision().ifPresent(number -> then.addAll(keeping(number, options.revision())));
         return new Change<>(when, then, this);
+    }
+
+    private List<Op> keeping(int number, Revision file) {
+        List<Op> ops = new ArrayList<>(List.of(Kind.REVISIONS.put(Revision.name(deployment, number), file)));
+        Revision.all(picture, deployment)
+                .headMap(number - REVISIONS, true)
+                .keySet()
+                .forEach(old -> ops.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
+        return ops;
     }
 
     /** An update may halt, or end with its leader: what it has not reached is written down as it is. */
@@ -474,6 +477,27 @@ public final class DeploymentPlan {
         }
         revision().ifPresent(number -> gone.add(Kind.REVISIONS.delete(Revision.name(deployment, number))));
         return new Change<>(List.of(), gone, this);
+    }
+
+    /** The same after an update, which stays in the history: with the file of before, since the last file is always the one in force. */
+    Change<DeploymentPlan> rollBack(String why) {
+        List<Op> ops = new ArrayList<>(undo().then());
+        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
+        if (last != null && options.revision() != null) {
+            Revision good = last.getValue();
+            String note = options.revision().note() + ", rolled back to " + last.getKey() + ": " + why;
+            ops.addAll(keeping(
+                    last.getKey() + 1,
+                    new Revision(
+                            good.file(),
+                            good.packed(),
+                            good.counts(),
+                            options.revision().made(),
+                            note,
+                            good.prune(),
+                            Set.of())));
+        }
+        return new Change<>(List.of(), ops, this);
     }
 
     /** Those that were there and of which something else was written down. */

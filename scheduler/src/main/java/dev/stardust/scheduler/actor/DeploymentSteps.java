@@ -9,6 +9,7 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -21,6 +22,11 @@ final class DeploymentSteps {
     private static final int MOST_TOLD = 20;
 
     private static final int LONGEST_TOLD = 2_500;
+
+    /** Lines of progress that are kept for who follows: he asks ten times a second. */
+    private static final int MOST_NEWS = 50;
+
+    private static final int LONGEST_NEWS = 200;
 
     /** What hosts are told. */
     enum Verb {
@@ -56,10 +62,12 @@ final class DeploymentSteps {
     private final List<VmReply> failures = new ArrayList<>();
     private final Deque<Order> waiting = new ArrayDeque<>();
     private final List<DeploymentPlan.Step> changed = new ArrayList<>();
+    private final Deque<String> news = new ArrayDeque<>();
     private final Update update;
     private Phase phase = Phase.STARTING;
     private String kept = "";
     private int done;
+    private boolean wentBack;
 
     DeploymentSteps(List<DeploymentPlan.Step> steps) {
         this(steps, null);
@@ -87,6 +95,7 @@ final class DeploymentSteps {
         } else if (phase != Phase.REMOVING && phase != Phase.GOING_BACK) {
             done++;
         }
+        note(order, reply);
         return pending.isEmpty() && waiting.isEmpty() ? next() : release();
     }
 
@@ -99,6 +108,7 @@ final class DeploymentSteps {
             case REMOVING -> Phase.UNDOING;
             case STOPPING, UNDOING, ENDED -> Phase.ENDED;
         };
+        wentBack |= phase == Phase.GOING_BACK;
         if (halted && phase == Phase.ENDED && !update.rollback()) {
             kept = "\nthe update is halted: VMs that it has not reached run as they did";
         }
@@ -141,11 +151,66 @@ final class DeploymentSteps {
             Order order = waiting.remove();
             pending.add(order);
             orders.add(order);
+            note(order);
             if (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART) {
                 changed.add(order.step());
             }
         }
         return orders;
+    }
+
+    private void note(Order order) {
+        String vm = order.step().vm();
+        switch (order.verb()) {
+            case START -> note(vm + " starts");
+            case REMOVE -> note(vm + " is removed again");
+            case STOP -> note(vm + " stops");
+            case BACK -> note(vm + " goes back");
+            case RUN_AS -> {
+                if (order.step().change().kind() == VmChange.Kind.RESTART) {
+                    note(vm + " is being changed");
+                }
+            }
+        }
+    }
+
+    private void note(Order order, VmReply reply) {
+        String vm = order.step().vm();
+        if (!reply.ok()) {
+            note(vm + " failed: " + reply.message());
+        } else if (order.verb() == Verb.BACK) {
+            note(vm + " is back");
+        } else if (order.verb() == Verb.START
+                || (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART)) {
+            note(vm + " is well (" + done + " of " + total() + ")");
+        }
+    }
+
+    private void note(String line) {
+        if (update != null) {
+            news.add(brief(line));
+            if (news.size() > MOST_NEWS) {
+                news.remove();
+            }
+        }
+    }
+
+    private static String brief(String text) {
+        String line = text.lines().findFirst().orElse("");
+        return line.length() > LONGEST_NEWS ? line.substring(0, LONGEST_NEWS) + "..." : line;
+    }
+
+    /** The last things that an update has done, a line each; empty if all is done at once. */
+    String news() {
+        return String.join("\n", news);
+    }
+
+    /** While {@link #undoing}, why in one line if it is an update that is rolled back; else empty. */
+    Optional<String> rolledBackFor() {
+        return update == null || !undoing()
+                ? Optional.empty()
+                : Optional.of(
+                        brief(failures.get(0).vm() + ": " + failures.get(0).message()));
     }
 
     /** Whether the registry is to forget the new VMs now. */
@@ -190,7 +255,12 @@ final class DeploymentSteps {
             return null;
         }
         ErrorCode first = failures.get(0).code();
-        return first == null ? ErrorCode.INTERNAL : first;
+        boolean unnamed = first == null || first == ErrorCode.INTERNAL;
+        // A guest that does not get well is no fault of ours; and a way back has one code, whatever led to it.
+        if (update != null && (unnamed || wentBack)) {
+            return ErrorCode.REFUSED;
+        }
+        return unnamed ? ErrorCode.INTERNAL : first;
     }
 
     /** What went wrong, a line for each VM. */

@@ -92,7 +92,12 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     public record Progress(boolean known, boolean ended, int done, int total, ErrorCode code, String message)
             implements ClusterMessage {
         static Progress soFar(int done, int total) {
-            return new Progress(true, false, done, total, null, "");
+            return soFar(done, total, "");
+        }
+
+        /** Until it has ended, its message is what was done last, a line each. */
+        static Progress soFar(int done, int total, String news) {
+            return new Progress(true, false, done, total, null, news);
         }
 
         private Progress ended(Throwable failure) {

@@ -11,6 +11,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.spec.Update;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 final class DeploymentStepsTest {
@@ -124,5 +125,26 @@ final class DeploymentStepsTest {
         Order first = halting.begin().get(0);
         assertEquals(List.of(), halting.answered(first, failed(first)));
         assertTrue(halting.ended() && halting.message().contains("halted"), halting.message());
+    }
+
+    @Test
+    void anUpdateThatGoesBackTellsEachStepAndIsRefusedNotAnInternalError() {
+        DeploymentSteps steps = rolling(1, true);
+        Order second = allDone(steps, steps.begin()).get(0);
+        allDone(steps, steps.answered(second, VmReply.failed("b", ErrorCode.INTERNAL, "it has ended")));
+        assertEquals(
+                List.of(
+                        "a is being changed",
+                        "a is well (1 of 4)",
+                        "b is being changed",
+                        "b failed: it has ended",
+                        "a goes back",
+                        "b goes back",
+                        "a is back",
+                        "b is back"),
+                steps.news().lines().toList());
+        assertEquals(Optional.of("b: it has ended"), steps.rolledBackFor());
+        steps.undone(true);
+        assertEquals(ErrorCode.REFUSED, steps.code());
     }
 }
