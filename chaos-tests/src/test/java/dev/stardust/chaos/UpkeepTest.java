@@ -87,7 +87,7 @@ class UpkeepTest {
         assertEquals("", operator.of("again", "reason"));
         assertEquals("ended", operator.of("once", "state"));
         assertTrue(operator.out("events again")
-                .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*POST /vms/again/stop, by \\S*127.0.0.1.*"));
+                .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*request stop VM again, by \\S*127.0.0.1.*"));
         operator.out("deployment rm lives");
     }
 

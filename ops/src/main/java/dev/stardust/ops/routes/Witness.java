@@ -87,9 +87,8 @@ final class Witness implements Routes.Around {
 
     private <Q, A> CompletionStage<A> witnessed(
             Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
-        Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches()
-                ? work
-                : () -> noted(member.keepers().events(), operation, call, work);
+        Supplier<CompletionStage<A>> noted =
+                !isNoted(operation) ? work : () -> noted(member.keepers().events(), operation, call, work);
         if (UNHELD.matcher(operation.path()).matches()) {
             return noted.get();
         }
@@ -102,6 +101,11 @@ final class Witness implements Routes.Around {
         CompletableFuture<Void> held = new CompletableFuture<>();
         var unused = member.catalog().holding(() -> held);
         return begun(noted).whenComplete((done, failure) -> held.complete(null));
+    }
+
+    static boolean isNoted(Operation<?, ?> operation) {
+        return !operation.method().equals("GET")
+                && !UNNOTED.matcher(operation.path()).matches();
     }
 
     /** What throws at once ends a hold too. */
@@ -137,10 +141,7 @@ final class Witness implements Routes.Around {
                 : call.body() instanceof JsonNode vm
                         ? vm.path("name").asText("")
                         : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
-        String asked = operation.method() + " "
-                + BRACES.matcher(operation.path())
-                        .replaceAll(word -> Matcher.quoteReplacement(
-                                call.all(word.group(1)).stream().findFirst().orElse("")));
+        String asked = RequestWords.of(operation, name);
         String by = call.all(ApiServer.ASKER).stream().findFirst().orElse("");
         events.add("request", name, asked, by);
         return work.get().whenComplete((done, failure) -> {
