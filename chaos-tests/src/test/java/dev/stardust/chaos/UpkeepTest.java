@@ -164,6 +164,8 @@ class UpkeepTest {
 
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
+        String listed = operator.out("deployment ls");
+        assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2\n.*"), listed);
         operator.out("deployment rollback shop");
         assertEquals("running", operator.of("app-2", "state"));
         assertTrue(

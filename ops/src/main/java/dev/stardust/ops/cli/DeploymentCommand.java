@@ -12,7 +12,6 @@ import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -48,13 +47,16 @@ final class DeploymentCommand {
 
         @Override
         void show(PrintWriter out, Summary[] all) {
-            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION");
-            Stream.of(all)
-                    .forEach(one -> table.row(
-                            one.name(),
-                            one.running() + " of " + one.vms(),
-                            one.memoryMib() + " MiB",
-                            one.revision() == 0 ? "" : one.revision()));
+            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION", "SURPLUS");
+            for (Summary one : all) {
+                int wanted = Objects.requireNonNullElse(one.wanted(), one.vms());
+                table.row(
+                        one.name(),
+                        one.running() + " of " + wanted,
+                        one.memoryMib() + " MiB",
+                        one.revision() == 0 ? "" : one.revision(),
+                        one.vms() > wanted ? one.vms() - wanted : "");
+            }
             table.print(out);
         }
     }

@@ -89,8 +89,14 @@ public final class Deployments {
      * A deployment.
      *
      * @param revision number of its present file; 0 if none is kept
+     * @param wanted how many VMs that has, as it is scaled; {@code vms} are all that there are
      */
-    public record Summary(String name, int vms, int running, long memoryMib, int revision) {}
+    public record Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
+        /** As an older version tells it. */
+        public Summary(String name, int vms, int running, long memoryMib, int revision) {
+            this(name, vms, running, memoryMib, revision, null);
+        }
+    }
 
     /** One with all about it. */
     public record Details(String name, List<Vms.Vm> vms, List<Version> history, Limits quota) {}

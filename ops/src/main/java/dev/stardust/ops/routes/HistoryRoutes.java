@@ -14,6 +14,7 @@ import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
@@ -57,6 +58,9 @@ final class HistoryRoutes {
                 .on(Deployments.REMOVE, call -> remove(call.word("deployment"), call.is("force")));
     }
 
+    /** A value of {@link Kind#DEPLOYMENTS}. */
+    private record Size(Integer vms) {}
+
     private CompletionStage<Summary[]> list() {
         return vms.list().thenApply(all -> {
             Picture picture = node.get().catalog().now();
@@ -73,7 +77,9 @@ final class HistoryRoutes {
                                 its.stream().mapToLong(Vm::memoryMib).sum(),
                                 Revision.all(picture, name).keySet().stream()
                                         .max(Integer::compare)
-                                        .orElse(0));
+                                        .orElse(0),
+                                Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class)
+                                        .vms());
                     })
                     .toArray(Summary[]::new);
         });

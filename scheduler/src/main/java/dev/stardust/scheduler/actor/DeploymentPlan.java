@@ -474,6 +474,9 @@ public final class DeploymentPlan {
         }
         if (!deployment.isEmpty() && steps.stream().allMatch(step -> step.before() == null)) {
             gone.add(Kind.DEPLOYMENTS.delete(deployment));
+        } else {
+            picture.find(Kind.DEPLOYMENTS, deployment)
+                    .ifPresent(size -> gone.add(Kind.DEPLOYMENTS.put(deployment, size)));
         }
         revision().ifPresent(number -> gone.add(Kind.REVISIONS.delete(Revision.name(deployment, number))));
         return new Change<>(List.of(), gone, this);

@@ -435,4 +435,15 @@ final class DeploymentPlanTest {
                         .sorted()
                         .toList());
     }
+
+    @Test
+    void aDeploymentThatIsTakenBackWantsAsManyVmsAsBefore() {
+        RegistryState state = deployed(vm("x", 64));
+        DeploymentPlan more = plan(Picture.of(state), "d", List.of(vm("x", 64), vm("y", 64)));
+        RegistryState after = state.apply(TERM, 3, txn("more", more))
+                .state()
+                .apply(TERM, 4, txn("undo", more.undo()))
+                .state();
+        assertEquals(Picture.of(state).all(Kind.DEPLOYMENTS), Picture.of(after).all(Kind.DEPLOYMENTS));
+    }
 }
