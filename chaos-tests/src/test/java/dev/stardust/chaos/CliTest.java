@@ -65,24 +65,7 @@ class CliTest {
     @Test
     @Order(1)
     void nodeStartRunsAStandbyNodeThatInitMakesACluster() throws IOException, InterruptedException {
-        List<String> command = Cli.command(
-                List.of(),
-                "node",
-                "start",
-                "--data",
-                node.data().toString(),
-                "--name",
-                node.name(),
-                "--port-base",
-                Integer.toString(node.portBase()),
-                "--memory-mib",
-                "1024",
-                "--token-file",
-                nodes.tokenFile().toString());
-        started = new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("node.log").toFile())
-                .start();
+        startNode();
         nodes.awaitState(node, "standby", TIMEOUT_MS);
         cli.run("ps").refused(REFUSED, "in no cluster", "stardust cluster init");
         String made = cli.run("cluster", "init").ok().out();
@@ -280,6 +263,38 @@ class CliTest {
                 .isEmpty());
         assertEquals(1, LocalCluster.workerProcesses(node).size());
         assertFalse(Files.exists(node.data().resolve("run").resolve("aeron")), "the driver's folder is left behind");
+    }
+
+    @Test
+    @Order(10)
+    void aNodeEndsWithItsCommandThatIsKilledAndItsVmsLiveOn() throws IOException {
+        startNode();
+        nodes.awaitState(node, "member", TIMEOUT_MS);
+        started.toHandle().destroyForcibly();
+        LocalCluster.await("the node's process is gone", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
+                .isEmpty());
+        assertEquals(1, LocalCluster.workerProcesses(node).size());
+    }
+
+    private static void startNode() throws IOException {
+        List<String> command = Cli.command(
+                List.of(),
+                "node",
+                "start",
+                "--data",
+                node.data().toString(),
+                "--name",
+                node.name(),
+                "--port-base",
+                Integer.toString(node.portBase()),
+                "--memory-mib",
+                "1024",
+                "--token-file",
+                nodes.tokenFile().toString());
+        started = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(folder.resolve("node.log").toFile())
+                .start();
     }
 
     private static String log(String vm) {

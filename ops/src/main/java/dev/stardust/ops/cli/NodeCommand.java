@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.stardust.chunk.chunk.ChunkCodec;
+import dev.stardust.ops.launch.Lifeline;
 import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Host;
@@ -181,17 +182,7 @@ final class NodeCommand {
             if (insecure) {
                 args.add("--insecure");
             }
-            Process node = NodeProcess.builder(args).inheritIO().start();
-            Thread relay = new Thread(node::destroy, "relay-stop");
-            Runtime.getRuntime().addShutdownHook(relay);
-            int code = node.waitFor();
-            try {
-                Runtime.getRuntime().removeShutdownHook(relay);
-            } catch (IllegalStateException e) {
-                // Already shutting down: the hook ends the node.
-                return code;
-            }
-            return code;
+            return Lifeline.run(NodeProcess.builder(args));
         }
 
         private static void add(List<String> args, String flag, Object value) {

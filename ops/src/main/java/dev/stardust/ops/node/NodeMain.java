@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.launch.Lifeline;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.Identity;
@@ -30,6 +31,7 @@ public final class NodeMain {
 
     /** Starts; a failure is told in one line, with the exit code of its kind. */
     public static void main(String[] args) throws InterruptedException {
+        Lifeline.hold();
         try {
             run(Settings.parse(args, System.getenv()));
         } catch (ClusterException e) {
