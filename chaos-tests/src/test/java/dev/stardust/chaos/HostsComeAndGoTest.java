@@ -77,6 +77,9 @@ class HostsComeAndGoTest {
             assertEquals(
                     "node-1\nlost: VM idle\n",
                     cli.run("node", "rm", "--force", "node-1").ok().out());
+            assertEquals(6, nodes.start(first).waitFor());
+            String told = Files.readString(first.data().resolve("node.log"));
+            assertTrue(told.contains("was removed from its cluster") && !told.contains("waits for a majority"), told);
             assertFalse(cli.run("node", "ls").ok().out().contains("listener"));
 
             for (Member leaving : List.of(second, third)) {

@@ -94,7 +94,12 @@ final class NodeService implements AutoCloseable {
     /** Takes its place in the cluster again, if it has one; or waits for a majority meanwhile. */
     void startIfMember() throws IOException, InterruptedException {
         if (!seat.identity().cluster().isEmpty() && !recoveries.restorePending()) {
-            seat.resume();
+            RemovalWatch removal = new RemovalWatch(seat, keys);
+            try {
+                seat.resume();
+            } finally {
+                removal.close();
+            }
         }
         recoveries.watch();
     }

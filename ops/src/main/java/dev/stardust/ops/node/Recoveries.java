@@ -92,10 +92,7 @@ final class Recoveries implements AutoCloseable {
 
     private boolean follow(String address, Clusters.Standing standing) throws IOException, InterruptedException {
         if (standing.removed() && seat.now().isEmpty()) {
-            seat.left()
-                    .completeExceptionally(new ClusterException(
-                            ErrorCode.REFUSED,
-                            "this host was removed by 'node rm': start it with an empty data folder"));
+            seat.expel();
             return true;
         }
         if (standing.removed()

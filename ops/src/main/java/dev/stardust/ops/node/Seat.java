@@ -97,6 +97,9 @@ final class Seat implements AutoCloseable {
         try {
             become(open(identity, RaftSettings::joining, true));
         } catch (IOException e) {
+            if (left.isCompletedExceptionally()) {
+                return; // That tells why.
+            }
             if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
@@ -109,6 +112,19 @@ final class Seat implements AutoCloseable {
     private void waitForMajority() throws IOException {
         open(identity, RaftSettings::joining, true);
         waits = true;
+    }
+
+    /** It was removed from its cluster. Waits for nothing: closing its registry is what ends an attempt to take its place. */
+    void expel() {
+        left.completeExceptionally(
+                new ClusterException(
+                        ErrorCode.REFUSED,
+                        "this host was removed from its cluster by 'node rm', and " + settings.data()
+                                + " serves no node any more: start one with an empty data folder (--data), then 'stardust cluster join'"));
+        RaftRegistry open = registry;
+        if (open != null && member == null) {
+            open.close();
+        }
     }
 
     /** Takes its place if it waits for a majority, and there is one by now. */

@@ -1,0 +1,39 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.concurrent.ScheduledExecutorService;
+
+/**
+ * Asks the other hosts whether this one was removed, while it takes its place. Its own registry never hears of that, and would only
+ * fail again and again.
+ */
+final class RemovalWatch implements AutoCloseable {
+    private static final long LOOK_MS = 300;
+
+    private final Seat seat;
+    private final Peers peers;
+    private final ScheduledExecutorService thread = Daemons.one("removal");
+
+    RemovalWatch(Seat seat, NodeKeys keys) {
+        this.seat = seat;
+        peers = new Peers(seat, keys);
+        Daemons.every(thread, LOOK_MS, "asking whether this host was removed", this::look);
+    }
+
+    private void look() {
+        List<Peers.Peer> answering = peers.answering(peers.others(Picture.of(seat.state())));
+        if (answering.stream().anyMatch(peer -> peer.standing().removed())) {
+            seat.expel();
+            close();
+        } else if (answering.stream().anyMatch(peer -> peer.standing().member())) {
+            close();
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdown();
+    }
+}
