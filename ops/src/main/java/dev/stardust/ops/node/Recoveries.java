@@ -171,9 +171,7 @@ final class Recoveries implements AutoCloseable {
         if (request.backup() == null) {
             requireNoMajority(living);
         }
-        Optional<Peers.Peer> ahead = living.stream()
-                .filter(peer -> NEWEST.compare(peer.standing(), standing("")) > 0)
-                .max(Comparator.comparing(Peers.Peer::standing, NEWEST));
+        Optional<Peers.Peer> ahead = ahead(standing(""), living);
         Entries newest = ahead.map(
                         peer -> Entries.of(keys.client(peer.address()).ask(Clusters.BACKUP, null)))
                 .orElseGet(() -> Entries.of(seat.state()));
@@ -184,16 +182,27 @@ final class Recoveries implements AutoCloseable {
         living.forEach(peer -> hosts.add(peer.host()));
         Entries entries = request.backup() == null ? newest : Entries.of(source).withVmsOf(newest);
         if (request.confirmed()) {
-            long generation = living.stream()
-                    .mapToLong(peer -> peer.standing().generation())
-                    .reduce(self.generation(), Math::max);
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
-            refound(self.inGeneration(Math.max(generation + 1, Instant.now().getEpochSecond())), parts, living);
+            refound(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
             if (waits) {
                 awaitAll(hosts);
             }
         }
         return entries.outcome(from, hosts);
+    }
+
+    /** Who has the newest registry, unless that is this node. Revisions of different generations say nothing of each other. */
+    static Optional<Peers.Peer> ahead(Clusters.Standing own, List<Peers.Peer> living) {
+        return living.stream()
+                .filter(peer -> NEWEST.compare(peer.standing(), own) > 0)
+                .max(Comparator.comparing(Peers.Peer::standing, NEWEST));
+    }
+
+    /** Above all that are known; and by the clock, so that it is also above one that hosts have made which are away now. */
+    static long nextGeneration(long own, List<Peers.Peer> living, Instant now) {
+        long newest =
+                living.stream().mapToLong(peer -> peer.standing().generation()).reduce(own, Math::max);
+        return Math.max(newest + 1, now.getEpochSecond());
     }
 
     /** Such a node would go on with the old registry. */

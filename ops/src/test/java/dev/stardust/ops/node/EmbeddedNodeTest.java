@@ -1,29 +1,40 @@
 package dev.stardust.ops.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
+import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Two whole nodes in one JVM, workers and all. */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class EmbeddedNodeTest {
     private static final int LIMIT_S = 240;
 
@@ -43,11 +54,14 @@ class EmbeddedNodeTest {
 
     @AfterAll
     static void endNodes() throws IOException {
-        two.close();
+        if (two != null) {
+            two.close();
+        }
         one.close();
     }
 
     @Test
+    @Order(1)
     void aBusyGuestMovesFromOneToTheOther() throws Exception {
         Path image = folder.resolve("disk.raw");
         byte[] content = new byte[2 << 20];
@@ -70,6 +84,43 @@ class EmbeddedNodeTest {
         assertEquals("two", now.host(), now::toString);
         assertEquals(2, now.epoch(), now::toString);
         assertEquals(ProcessHandle.current().pid(), now.workerPid(), now::toString);
+    }
+
+    @Test
+    @Order(2)
+    void noHostMakesAnAuthorityOnceAnotherHasBegunTo() throws Exception {
+        write(Kind.SETTINGS.put("secured-by", idOf(one)));
+
+        String why = assertThrows(ExecutionException.class, () -> await(two.ask(Clusters.SECURE, null)))
+                .getCause()
+                .getMessage();
+        assertTrue(why.contains("host one has begun that"), why);
+        assertEquals(Optional.empty(), two.service().door().tls());
+    }
+
+    /** Else its VMs would be started elsewhere before any timer had ended them. These workers have no fence that would clear itself. */
+    @Test
+    @Order(3)
+    void aNodeThatStopsClearsItsFenceWithItsLease() throws Exception {
+        String host = idOf(two);
+        write(Kind.FENCED.put(host, true));
+
+        EmbeddedNode stopping = two;
+        two = null;
+        stopping.close();
+        LocalCluster.await(
+                "its lease has ended",
+                1_000 * LIMIT_S,
+                () -> !one.catalog().now().living().contains(host));
+        assertEquals(Optional.of(false), one.catalog().now().find(Kind.FENCED, host));
+    }
+
+    private static String idOf(EmbeddedNode node) {
+        return node.service().member().identity().hostId();
+    }
+
+    private static void write(Op op) throws Exception {
+        await(one.catalog().change("preparing", picture -> new Change<>(List.of(), List.of(op), null)));
     }
 
     private static EmbeddedNode start(String name) throws IOException {

@@ -1,0 +1,107 @@
+package dev.stardust.ops.node;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.vm.worker.WorkerLauncher;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class NodeKeysTest {
+    @TempDir
+    Path folder;
+
+    private Settings settings(String name) throws IOException {
+        return Settings.parse(
+                new String[] {
+                    "--data", Files.createDirectories(folder.resolve(name)).toString(), "--name", name
+                },
+                Map.of());
+    }
+
+    private static NodeKeys secured(Settings settings) throws IOException {
+        NodeKeys keys = new NodeKeys(settings, "the cluster's token");
+        keys.adopt(Authority.make("cluster", Instant.now()));
+        return keys;
+    }
+
+    @Test
+    void aNodeRefusesASecondAuthorityAndTakesItsOwnAgain() throws IOException {
+        Settings settings = settings("member");
+        NodeKeys keys = secured(settings);
+        Authority first = keys.authority();
+        Securing securing = new Securing(
+                settings,
+                new Seat(settings, keys, new Identity("member-1", "cluster", "member-1"), WorkerLauncher.processes()),
+                keys);
+        String second = Authority.make("cluster", Instant.now()).secretText();
+
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, () -> securing.adopt(second))
+                        .code());
+        securing.adopt(first.secretText());
+        assertEquals(first.certificate(), new NodeKeys(settings, "").authority().certificate());
+    }
+
+    @Test
+    void aNodeThatGotKeysAndThenFailsToJoinHasItsOwnAgain() throws IOException {
+        NodeKeys cluster = secured(settings("member"));
+        Routes member = new Routes()
+                .on(
+                        Clusters.ENROL,
+                        call -> CompletableFuture.completedStage(
+                                new Clusters.Keys(cluster.authority().secretText(), cluster.token())))
+                .on(
+                        Nodes.CLUSTER,
+                        call -> CompletableFuture.failedStage(new ClusterException(ErrorCode.REFUSED, "not just now")));
+        Settings settings = settings("new");
+        String own = TokenFile.loadOrCreate(settings.tokenFile());
+        int port = LocalCluster.freePortBase(1);
+        Nodes.Join join = new Nodes.Join(
+                "127.0.0.1:" + port,
+                JoinToken.of(cluster.authority(), Instant.now().plusSeconds(600))
+                        .text());
+        try (ApiServer api = new ApiServer(member, cluster);
+                NodeService node =
+                        new NodeService(settings, new Identity("new-1", "", ""), own, WorkerLauncher.processes())) {
+            api.start("127.0.0.1", port);
+            CompletableFuture<?> joined =
+                    node.routes().ask(Nodes.JOIN, Call.of(join, Map.of())).toCompletableFuture();
+
+            assertEquals(
+                    "not just now",
+                    assertThrows(CompletionException.class, joined::join)
+                            .getCause()
+                            .getMessage());
+            assertEquals(own, node.door().token());
+            assertEquals(Optional.empty(), node.door().tls());
+        }
+        assertEquals(own, TokenFile.loadOrCreate(settings.tokenFile()));
+        assertNull(new NodeKeys(settings, own).credentials());
+        assertFalse(Files.exists(settings.data().resolve(TokenFile.AUTHORITY)));
+    }
+}

@@ -1,0 +1,38 @@
+package dev.stardust.ops.node;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.ops.resource.Clusters;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class RecoveriesTest {
+    private static Peers.Peer host(String name, long generation, long revision) {
+        return new Peers.Peer(name, "", new Clusters.Standing(name, "c", generation, revision, false, false));
+    }
+
+    private static String source(Peers.Peer self, Peers.Peer... others) {
+        return Recoveries.ahead(self.standing(), List.of(others)).orElse(self).host();
+    }
+
+    @Test
+    void theRegistryOfTheLatestGenerationIsTakenHoweverFarAnOlderOneHasGot() {
+        assertEquals("recovered", source(host("self", 0, 900), host("old", 0, 950), host("recovered", 7, 3)));
+        assertEquals("self", source(host("self", 7, 3), host("old", 0, 950)));
+    }
+
+    @Test
+    void withinAGenerationTheFarthestIsTaken() {
+        assertEquals("far", source(host("self", 7, 3), host("far", 7, 9), host("near", 7, 4)));
+        assertEquals("self", source(host("self", 7, 3), host("same", 7, 3)));
+    }
+
+    @Test
+    void theNewGenerationIsAboveAllOthersAlsoWhereTheClockIsBehind() {
+        Instant now = Instant.ofEpochSecond(100);
+        assertEquals(100, Recoveries.nextGeneration(0, List.of(host("a", 7, 1)), now));
+        assertEquals(501, Recoveries.nextGeneration(0, List.of(host("a", 500, 1)), now));
+        assertEquals(601, Recoveries.nextGeneration(600, List.of(host("a", 500, 1)), now));
+    }
+}
