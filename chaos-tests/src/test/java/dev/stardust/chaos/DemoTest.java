@@ -180,6 +180,7 @@ class DemoTest {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void aSecondGuestOfAVmIsSeen() throws IOException {
         Process second = LookAlikeWorker.start(vmOn(from), restarted.data());
         try {
@@ -312,6 +313,7 @@ class DemoTest {
 
     @Test
     @Order(4)
+    @Tag("soak")
     void aDiskThatIsNotWhatTheMigratedGuestWroteIsFoundByIt() throws IOException {
         Path delta =
                 restarted.data().resolve("vms").resolve(expected.migrated()).resolve("disk-0.delta");
@@ -330,6 +332,7 @@ class DemoTest {
 
     @Test
     @Order(5)
+    @Tag("soak")
     void aKilledWorkerIsSeenInAllThatItTakes() {
         LocalCluster.workerProcesses(restarted)
                 .forEach(w -> ProcessHandle.of(w.pid()).ifPresent(ProcessHandle::destroyForcibly));

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** What an operator does with a cluster of five hosts, each in a network namespace of its own, in order. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("alone")
+@Tag("soak")
 class FiveHostsTest {
     private static final int TIMEOUT_MS = 120_000;
     private static final int CONFLICT = 4;

@@ -22,6 +22,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -87,7 +88,7 @@ class UpkeepTest {
         assertEquals("", operator.of("again", "reason"));
         assertEquals("ended", operator.of("once", "state"));
         assertTrue(operator.out("events again")
-                .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*POST /vms/again/stop, by \\S*127.0.0.1.*"));
+                .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*request stop VM again, by \\S*127.0.0.1.*"));
         operator.out("deployment rm lives");
     }
 
@@ -218,7 +219,8 @@ class UpkeepTest {
         String third = operator.of("app-3", "uptimeMs");
         Cli.Answer bad = operator.with("deploy", file("shop", update, apart + "run_s=1"));
         assertTrue(
-                bad.code() == 1
+                bad.code() == 6
+                        && bad.err().contains("app-1 is being changed\n")
                         && bad.err().contains("app-1: it has ended")
                         && bad.err().contains("rolled back: 2 changed VMs"),
                 bad::toString);
@@ -229,10 +231,15 @@ class UpkeepTest {
 
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
+        String listed = operator.out("deployment ls");
+        assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2\n.*"), listed);
         operator.out("deployment rollback shop");
         assertEquals("running", operator.of("app-2", "state"));
-        assertTrue(operator.out("deployment history shop")
-                .matches("(?s).*\n1 .*by plan " + id + "\n2 .*scale to app=1\n3 .*rollback to 1\n"));
+        assertTrue(
+                operator.out("deployment history shop")
+                        .matches(
+                                "(?s).*\n1 .*by plan " + id
+                                        + "\n2 .*deploy of file.yaml, rolled back to 1: app-.: it has ended.*\n3 .*scale to app=1\n4 .*rollback to 2\n"));
         operator.out("deployment quota shop --memory 100MiB");
         operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "over its quota");
         operator.type("deployment rm shop").refused(4, "--force");
@@ -241,6 +248,7 @@ class UpkeepTest {
     }
 
     @Test
+    @Tag("soak")
     void vmsLeaveAFullHostWhenAskedAndByThemselves() throws Exception {
         operator.out("cluster set rebalance off");
         for (String host : List.of("node-2", "node-3")) {

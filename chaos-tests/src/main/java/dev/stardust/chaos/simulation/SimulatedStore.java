@@ -1,6 +1,7 @@
 package dev.stardust.chaos.simulation;
 
 import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.chunk.ring.Holders;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.ring.HashRing;
@@ -111,9 +112,10 @@ final class SimulatedStore {
     /** A {@link CopyPass}; tells whether all hosts have taken theirs. */
     private void pass(HashRing by, Set<String> living, Consumer<Boolean> ended) {
         NavigableMap<String, BitSet> due = new TreeMap<>();
-        chunks.stream().forEach(chunk -> CopyPass.holders(by, living, all.shardOf(chunk))
-                .forEach(holder ->
-                        due.computeIfAbsent(holder, none -> new BitSet()).set(chunk)));
+        chunks.stream()
+                .forEach(chunk -> new Holders(by, living).of(all.shardOf(chunk)).forEach(holder -> due.computeIfAbsent(
+                                holder, none -> new BitSet())
+                        .set(chunk)));
         due.remove(host.id);
         offer(by, due, 1, true, ended);
     }

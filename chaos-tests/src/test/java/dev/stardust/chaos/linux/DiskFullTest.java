@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Two nodes, of which one has its data on a disk that gets full. */
 @Tag("linux-portable")
 @Timeout(180)
+@Tag("soak")
 class DiskFullTest {
     private static final int LIMIT_MS = 60_000;
     private static final String WAITING = "waiting for disk space";
@@ -161,7 +162,6 @@ class DiskFullTest {
     }
 
     @Test
-    @Tag("soak")
     void aVmThatWaitsCanBeRemovedAndMovedToWhereThereIsSpace() throws Exception {
         Path image = folder.resolve("empty.raw");
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {

@@ -208,6 +208,7 @@ class PortableSnapshotTest {
     }
 
     @Test
+    @Tag("soak")
     void aScheduleKeepsItsNewestAndLeavesOthersAndADiffTellsWhatChanged(@TempDir Path folder) throws Exception {
         String vm =
                 "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: qemu, networks: [{type: nat}],"

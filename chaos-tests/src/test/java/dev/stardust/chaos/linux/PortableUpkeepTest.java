@@ -61,6 +61,7 @@ class PortableUpkeepTest {
     }
 
     @Test
+    @Tag("soak")
     void aGuestRebootsAndOneWhosePortIsClosedIsRestarted() throws Exception {
         operator.with(
                         "deploy",

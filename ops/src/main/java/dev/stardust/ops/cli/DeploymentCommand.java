@@ -7,14 +7,16 @@ import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Operation;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "deployment",
@@ -45,13 +47,16 @@ final class DeploymentCommand {
 
         @Override
         void show(PrintWriter out, Summary[] all) {
-            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION");
-            Stream.of(all)
-                    .forEach(one -> table.row(
-                            one.name(),
-                            one.running() + " of " + one.vms(),
-                            one.memoryMib() + " MiB",
-                            one.revision() == 0 ? "" : one.revision()));
+            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION", "SURPLUS");
+            for (Summary one : all) {
+                int wanted = Objects.requireNonNullElse(one.wanted(), one.vms());
+                table.row(
+                        one.name(),
+                        one.running() + " of " + wanted,
+                        one.memoryMib() + " MiB",
+                        one.revision() == 0 ? "" : one.revision(),
+                        one.vms() > wanted ? one.vms() - wanted : "");
+            }
             table.print(out);
         }
     }
@@ -99,6 +104,19 @@ final class DeploymentCommand {
 
     /** One that deploys. */
     abstract static class Deploying extends OnOne<Plan> {
+        @Spec
+        private CommandSpec command;
+
+        <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body) {
+            return ApiClient.read(
+                    Jobs.await(
+                            client,
+                            client.tree(operation, body, "", name),
+                            "",
+                            new UpdateNews(command.commandLine().getErr())),
+                    Plan.class);
+        }
+
         @Override
         void show(PrintWriter out, Plan plan) {
             PsCommand.table(plan.vms()).print(out);
@@ -116,7 +134,7 @@ final class DeploymentCommand {
 
         @Override
         Plan ask(ApiClient client) {
-            return Jobs.result(client, Deployments.SCALE, new Deployments.Scale(counts), "", name);
+            return follow(client, Deployments.SCALE, new Deployments.Scale(counts));
         }
     }
 
@@ -134,7 +152,7 @@ final class DeploymentCommand {
 
         @Override
         Plan ask(ApiClient client) {
-            return Jobs.result(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision), "", name);
+            return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision));
         }
     }
 

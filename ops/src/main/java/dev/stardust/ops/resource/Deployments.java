@@ -64,9 +64,21 @@ public final class Deployments {
      * @param total of so many
      * @param vms how they are in the end
      * @param id of one that is kept
+     * @param news the last things that a rolling update has done, while it goes on
      */
     public record Plan(
-            String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
+            String deployment,
+            List<Change> changes,
+            Integer done,
+            Integer total,
+            List<Vms.Vm> vms,
+            String id,
+            List<String> news) {
+        /** One without news. */
+        public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
+            this(deployment, changes, done, total, vms, id, null);
+        }
+
         /** One that is not kept. */
         public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms) {
             this(deployment, changes, done, total, vms, null);
@@ -77,8 +89,14 @@ public final class Deployments {
      * A deployment.
      *
      * @param revision number of its present file; 0 if none is kept
+     * @param wanted how many VMs that has, as it is scaled; {@code vms} are all that there are
      */
-    public record Summary(String name, int vms, int running, long memoryMib, int revision) {}
+    public record Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
+        /** As an older version tells it. */
+        public Summary(String name, int vms, int running, long memoryMib, int revision) {
+            this(name, vms, running, memoryMib, revision, null);
+        }
+    }
 
     /** One with all about it. */
     public record Details(String name, List<Vms.Vm> vms, List<Version> history, Limits quota) {}

@@ -7,6 +7,7 @@ import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.HostNames;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Admitted;
 import dev.stardust.ops.resource.Nodes.Cluster;
@@ -17,9 +18,13 @@ import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -57,9 +62,16 @@ final class ClusterRoutes {
                 .thenApply(role -> new Admitted(role.name().toLowerCase(Locale.ROOT)));
     }
 
+    private static CompletionStage<Picture> shown(Member member, boolean cutOff) {
+        return cutOff
+                ? CompletableFuture.completedStage(member.catalog().now())
+                : member.catalog().shown();
+    }
+
     private CompletionStage<Cluster> cluster() {
         Member member = node.get();
-        return member.catalog().shown().thenApply(picture -> {
+        boolean cutOff = member.lacksMajority();
+        return shown(member, cutOff).thenApply(picture -> {
             StoreStats stats = member.store().stats();
             Optional<RingSnapshot> ring =
                     member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
@@ -67,7 +79,7 @@ final class ClusterRoutes {
                     member.identity().cluster(),
                     member.registry()
                             .leader()
-                            .filter(known -> !member.isCutOff())
+                            .filter(known -> !cutOff)
                             .map(picture::hostName)
                             .orElse(Nodes.NO_LEADER),
                     member.registry().leaderTerm().orElse(0),
@@ -81,8 +93,31 @@ final class ClusterRoutes {
                     ring.map(RingSnapshot::replication).orElse(null),
                     ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
                             .orElse(null),
-                    member.speaksTls());
+                    member.speaksTls(),
+                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                            .orElse(null));
         });
+    }
+
+    /** Adds up what the hosts have told: no chunk is looked at. */
+    private static Nodes.SingleCopies singleCopies(Member member, Picture picture, CopyEntry due) {
+        if (picture.living().equals(Set.of(member.identity().hostId()))) {
+            return new Nodes.SingleCopies(member.store().stats().chunks(), List.of());
+        }
+        long chunks = 0;
+        List<String> uncounted = new ArrayList<>();
+        for (String host : picture.living()) {
+            if (picture.find(Kind.COPIES, host)
+                    .filter(told -> told.percentOf(due) == 100)
+                    .isEmpty()) {
+                OptionalLong told = SingleCount.toldBy(host, member.registry().now(), due);
+                chunks += told.orElse(0);
+                if (told.isEmpty()) {
+                    uncounted.add(picture.hostName(host));
+                }
+            }
+        }
+        return new Nodes.SingleCopies(chunks, uncounted);
     }
 
     private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
@@ -98,11 +133,12 @@ final class ClusterRoutes {
 
     private CompletionStage<Host[]> hosts() {
         Member member = node.get();
-        return member.catalog().shown().thenApply(picture -> {
+        boolean cutOff = member.lacksMajority();
+        return shown(member, cutOff).thenApply(picture -> {
             List<String> voters = member.registry().voters();
             String leader = member.registry().leader().orElse("");
             return HostView.of(picture).stream()
-                    .map(view -> host(member, picture, view, role(view.id(), leader, voters)))
+                    .map(view -> host(member, picture, view, role(view.id(), leader, voters), cutOff))
                     .toArray(Host[]::new);
         });
     }
@@ -111,7 +147,7 @@ final class ClusterRoutes {
         return host.equals(leader) ? "leader" : voters.contains(host) ? "voter" : "listener";
     }
 
-    private static Host host(Member member, Picture picture, HostView view, String role) {
+    private static Host host(Member member, Picture picture, HostView view, String role, boolean cutOff) {
         var entry = picture.hosts().get(view.id());
         return new Host(
                 view.id(),
@@ -125,8 +161,7 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE ->
-                        member.isCutOff() ? "as known last: no majority answers" : view.drained() ? "drained" : "";
+                    case ALIVE -> cutOff ? "as known last: no majority answers" : view.drained() ? "drained" : "";
                     case STOPPED -> "its node was stopped; its VMs run on";
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
                 });

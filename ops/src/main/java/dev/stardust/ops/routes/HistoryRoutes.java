@@ -14,11 +14,13 @@ import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -56,6 +58,9 @@ final class HistoryRoutes {
                 .on(Deployments.REMOVE, call -> remove(call.word("deployment"), call.is("force")));
     }
 
+    /** A value of {@link Kind#DEPLOYMENTS}. */
+    private record Size(Integer vms) {}
+
     private CompletionStage<Summary[]> list() {
         return vms.list().thenApply(all -> {
             Picture picture = node.get().catalog().now();
@@ -72,7 +77,9 @@ final class HistoryRoutes {
                                 its.stream().mapToLong(Vm::memoryMib).sum(),
                                 Revision.all(picture, name).keySet().stream()
                                         .max(Integer::compare)
-                                        .orElse(0));
+                                        .orElse(0),
+                                Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class)
+                                        .vms());
                     })
                     .toArray(Summary[]::new);
         });
@@ -134,7 +141,7 @@ final class HistoryRoutes {
 
     private CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
         return history(name).thenCompose(all -> {
-            Integer wanted = number == null ? all.lowerKey(all.lastKey()) : number;
+            Integer wanted = number == null ? before(all) : number;
             if (wanted == null || !all.containsKey(wanted)) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
@@ -143,6 +150,17 @@ final class HistoryRoutes {
             }
             return again(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
+    }
+
+    /** The last revision that is another than the present one, which an update that was rolled back repeats; or null. */
+    static Integer before(NavigableMap<Integer, Revision> all) {
+        Revision now = all.lastEntry().getValue();
+        return all.descendingMap().entrySet().stream()
+                .filter(old -> !Arrays.equals(old.getValue().packed(), now.packed())
+                        || !old.getValue().counts().equals(now.counts()))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
     }
 
     private CompletionStage<Plan> again(

@@ -35,6 +35,9 @@ final class Witness implements Routes.Around {
     private static final Pattern LOCAL = Pattern.compile(
             "/cluster/(recover|rejoin|secure|authority|tokens|enrol)|/vms/\\{vm}/(stop|start|shut-down|power-button|balloon|signal|console|sessions|copies).*");
 
+    /** What only looks, but not without a majority. */
+    private static final Pattern CURRENT = Pattern.compile("/rebalance|/nodes/\\{host}/drain");
+
     private static final long MAJORITY_MS = 2_000;
     private static final long NEXT_REQUEST_S = 15;
     private static final Pattern BRACES = Pattern.compile("\\{(\\w+)}");
@@ -51,11 +54,18 @@ final class Witness implements Routes.Around {
     public <Q, A> CompletionStage<A> around(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Member member = node.get().orElse(null);
-        if (member == null || operation.method().equals("GET")) {
+
+        boolean looks = operation.method().equals("GET");
+        if (member == null || (looks && !CURRENT.matcher(operation.path()).matches())) {
             return work.get();
         }
-        if (!member.isCutOff() || LOCAL.matcher(operation.path()).matches()) {
-            return witnessed(member, operation, call, work);
+        Supplier<CompletionStage<A>> passed = looks ? work : () -> witnessed(member, operation, call, work);
+        if (LOCAL.matcher(operation.path()).matches()) {
+            return passed.get();
+        }
+        if (!member.isCutOff()) {
+            // On this thread: what a job refuses at once is to be the answer to the request that begins it.
+            return member.registry().reachesMajority() ? passed.get() : CompletableFuture.failedFuture(noMajority());
         }
         return member.catalog()
                 .current()
@@ -63,19 +73,22 @@ final class Witness implements Routes.Around {
                 .copy()
                 .orTimeout(MAJORITY_MS, TimeUnit.MILLISECONDS)
                 .exceptionally(silent -> {
-                    throw new ClusterException(
-                            ErrorCode.TIMEOUT,
-                            "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
-                                    + " or 'stardust cluster recover' if they are lost");
+                    throw noMajority();
                 })
-                .thenComposeAsync(there -> witnessed(member, operation, call, work), member.blocking());
+                .thenComposeAsync(there -> passed.get(), member.blocking());
+    }
+
+    private static ClusterException noMajority() {
+        return new ClusterException(
+                ErrorCode.TIMEOUT,
+                "no majority of the registry's voters answers, and nothing was done: start the nodes that are down,"
+                        + " or 'stardust cluster recover' if they are lost");
     }
 
     private <Q, A> CompletionStage<A> witnessed(
             Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
-        Supplier<CompletionStage<A>> noted = UNNOTED.matcher(operation.path()).matches()
-                ? work
-                : () -> noted(member.keepers().events(), operation, call, work);
+        Supplier<CompletionStage<A>> noted =
+                !isNoted(operation) ? work : () -> noted(member.keepers().events(), operation, call, work);
         if (UNHELD.matcher(operation.path()).matches()) {
             return noted.get();
         }
@@ -88,6 +101,11 @@ final class Witness implements Routes.Around {
         CompletableFuture<Void> held = new CompletableFuture<>();
         var unused = member.catalog().holding(() -> held);
         return begun(noted).whenComplete((done, failure) -> held.complete(null));
+    }
+
+    static boolean isNoted(Operation<?, ?> operation) {
+        return !operation.method().equals("GET")
+                && !UNNOTED.matcher(operation.path()).matches();
     }
 
     /** What throws at once ends a hold too. */
@@ -123,10 +141,7 @@ final class Witness implements Routes.Around {
                 : call.body() instanceof JsonNode vm
                         ? vm.path("name").asText("")
                         : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
-        String asked = operation.method() + " "
-                + BRACES.matcher(operation.path())
-                        .replaceAll(word -> Matcher.quoteReplacement(
-                                call.all(word.group(1)).stream().findFirst().orElse("")));
+        String asked = RequestWords.of(operation, name);
         String by = call.all(ApiServer.ASKER).stream().findFirst().orElse("");
         events.add("request", name, asked, by);
         return work.get().whenComplete((done, failure) -> {
