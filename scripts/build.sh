@@ -72,7 +72,7 @@ dump_class_archives() {
   { "$(java_bin)" "${cli_flags[@]}" "${native_flags[@]}" -XX:DumpLoadedClassList="$archives/cli.classes" -cp "$class_path" \
     dev.stardust.ops.demo.Rehearsal "$archives" &&
     sed -i '/^@lambda-proxy.*picocli/d' "$archives/cli.classes" &&
-    "$(java_bin)" -Xshare:dump -XX:SharedClassListFile="$archives/cli.classes" \
+    "$(java_bin)" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$archives/cli.classes" \
       -XX:SharedArchiveFile="$archives/cli.jsa" -cp "$class_path"; } >"$log" 2>&1 ||
     echo "stardust: no class archives, programs start slower; see $log" >&2
 }
@@ -133,7 +133,7 @@ cli_flags=("${access_flags[@]}" "@$root/scripts/cli.options" -Djava.io.tmpdir="$
 
 # What works on data needs the second compiler, for what is hottest only: it runs for seconds. Logging takes a quarter of a
 # second to begin, and what it would say the commands say.
-bulk_flags=(-XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
+bulk_flags=(-XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
   -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000
   -Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider -Dslf4j.internal.verbosity=WARN)
 

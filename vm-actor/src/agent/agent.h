@@ -124,6 +124,8 @@ struct frame {
 void connection_begin(int fd);
 /* Reads what there is and hands on whole frames; false when the connection is over or broken. */
 bool connection_read(void (*handle)(const struct frame *));
+/* Whether the host has hung up, and all that it had sent was read. */
+bool connection_is_read_out(void);
 /* Writes what waits; false when the connection is over. */
 bool connection_write(void);
 bool connection_has_output(void);

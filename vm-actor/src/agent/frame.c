@@ -14,6 +14,7 @@ static int connection = -1;
 
 static uint8_t input[HEADER_BYTES + MAX_PAYLOAD];
 static size_t input_length;
+static bool read_out;
 
 static uint8_t *output;
 static size_t output_length;
@@ -21,6 +22,7 @@ static size_t output_sent;
 static size_t output_room;
 
 void connection_begin(int fd) {
+    read_out = false;
     connection = fd;
     input_length = 0;
     output_length = 0;
@@ -58,6 +60,7 @@ bool connection_read(void (*handle)(const struct frame *)) {
             return errno == EAGAIN || errno == EINTR;
         }
         if (n == 0) {
+            read_out = true;
             return false;
         }
         input_length += (size_t)n;
@@ -65,6 +68,10 @@ bool connection_read(void (*handle)(const struct frame *)) {
             return false;
         }
     }
+}
+
+bool connection_is_read_out(void) {
+    return read_out;
 }
 
 bool connection_write(void) {

@@ -61,11 +61,13 @@ static void end(void) {
     unwatch(connection);
     streams_close();
     filesystems_thaw();
+    bool hung_up = connection_is_read_out();
     connection_begin(-1);
     bool is_port = connection == port;
     struct pollfd state = {.fd = connection, .events = POLLIN};
-    /* A port stays open while the host is away; with what broke the rules still on its way it is opened anew, which drops that. */
-    if (!is_port || (poll(&state, 1, 0) >= 0 && state.revents != POLLHUP)) {
+    /* A port stays open while the host is away; with what broke the rules still on its way it is opened anew, which drops that.
+       Not after a host that hung up: what is there is the greeting of the next. */
+    if (!is_port || (!hung_up && poll(&state, 1, 0) >= 0 && state.revents != POLLHUP)) {
         close(connection);
         port = is_port ? -1 : port;
     }

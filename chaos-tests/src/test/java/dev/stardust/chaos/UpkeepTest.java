@@ -121,7 +121,7 @@ class UpkeepTest {
         works("apart", "node-1");
         sent("apart", "node-2");
         try (Stream<Path> left =
-                Files.list(cluster.nodes().member("node-1").data().resolve("left"))) {
+                Files.list(cluster.nodes().member("node-1").data().resolve("moved"))) {
             assertEquals(1, left.count(), "what removed VMs have left is gone, also that of one of the same name");
         }
         operator.out("deployment rm --force moves");

@@ -92,7 +92,7 @@ final class StardustContender implements Contender {
     @Override
     public Moved move() throws IOException {
         if (known != Known.OLDER_COPY) {
-            FileTree.delete(cluster.member(1 - at).data().resolve("left"));
+            FileTree.delete(cluster.member(1 - at).data().resolve("moved"));
         }
         // A second name for the source's file, since the source deletes its own.
         Files.deleteIfExists(kept);

@@ -35,6 +35,9 @@ final class StateCommand implements Callable<Integer> {
     /** Between two goals, so that none pays for what the one before has left to do. */
     private static final long REST_MS = 2_000;
 
+    /** No command: the bench itself waits for that. */
+    private static final String READY = "ready";
+
     private static final String AT_ONCE = "the same again at once";
     private static final String OF_QEMU = "processor time of its QEMU alone until then";
 
@@ -81,7 +84,7 @@ final class StateCommand implements Callable<Integer> {
                 type.accept("image build busybox");
             }
             if (parts.contains(Part.STARTS)) {
-                report.add(starts(type, node, folder.resolve("first.smolmachine")));
+                report.add(starts(type, cluster, node, folder.resolve("first.smolmachine")));
             }
             if (parts.contains(Part.BOOTS)) {
                 report.add(boots(type, folder.resolve("boot.yaml")));
@@ -97,7 +100,7 @@ final class StateCommand implements Callable<Integer> {
     /** Commands that are typed one after the other, and how long they should take. */
     private record Goal(String what, String ms, List<String> commands) {}
 
-    private ReportTable starts(Consumer<String> type, LocalCluster.Member node, Path bundle) {
+    private ReportTable starts(Consumer<String> type, LocalCluster cluster, LocalCluster.Member node, Path bundle) {
         boolean kvm = GuestRunner.kvm().linux();
         String answer = "exec next true";
         Goal passing = new Goal("`run --rm busybox true`", kvm ? "100" : "500", List.of("run --rm busybox true"));
@@ -108,20 +111,31 @@ final class StateCommand implements Callable<Integer> {
                 branch,
                 new Goal("`run --from SNAPSHOT`, then `exec`", "", List.of("run --name next --from first-1", answer)),
                 new Goal(
-                        "`run FILE`, then `exec`",
+                        "`run FILE`, until its agent answers",
                         kvm ? "100" : "1000",
-                        List.of("run " + bundle + " --name next", answer)));
+                        List.of("run " + bundle + " --name next", READY)),
+                new Goal("`run FILE`, then `exec`", "", List.of("run " + bundle + " --name next", answer)));
         List.of(
                         "run -d --name first busybox sleep 1000000",
                         "exec first true",
                         "snapshot create first",
                         "pack first-1 -o " + bundle)
                 .forEach(type);
+        Consumer<String> step = command -> {
+            if (command.equals(READY)) {
+                LocalCluster.await("next is ready", START_MS, () -> cluster.client(node)
+                        .get("/vms/next")
+                        .path("ready")
+                        .asBoolean());
+            } else {
+                type.accept(command);
+            }
+        };
         Timings took = new Timings();
         for (int round = 0; round <= rounds; round++) {
             for (Goal goal : goals) {
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(REST_MS));
-                took.time(goal.what(), () -> goal.commands().forEach(type));
+                took.time(goal.what(), () -> goal.commands().forEach(step));
                 if (goal.equals(passing)) {
                     took.time(AT_ONCE, () -> goal.commands().forEach(type));
                 } else if (goal.equals(branch)) {

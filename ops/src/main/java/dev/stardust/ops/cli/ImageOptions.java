@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli;
 
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -165,7 +165,7 @@ final class ImageOptions {
 
     /** A name that no other VM is likely to have. */
     static String nameFor(String image) {
-        SecureRandom random = new SecureRandom();
+        SplittableRandom random = new SplittableRandom(); // A secure one takes 10 ms to begin.
         StringBuilder name = new StringBuilder(image.substring(0, Math.min(image.length(), MAX_IMAGE_IN_NAME)));
         name.append('-');
         for (int i = 0; i < NAME_LETTERS; i++) {

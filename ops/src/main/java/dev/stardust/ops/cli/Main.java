@@ -1,13 +1,8 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.chunk.offline.LocalStore;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.ops.resource.Named;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.URI;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.util.Arrays;
@@ -40,25 +35,14 @@ public final class Main {
         // Else picocli looks for Groovy in every jar, and loads converters that no option has.
         System.setProperty("picocli.disable.closures", "true");
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
-        String[] args = ShortForms.spelledOut(typed);
-        // Beside picocli, which takes as long to begin.
-        Thread warmUp = new Thread(worksOnStore(args) ? LocalStore::warmUp : Main::warmUp, "warm-up");
-        warmUp.setDaemon(true);
-        warmUp.setUncaughtExceptionHandler((thread, failure) -> {
-            // The command will meet the same, and tell it.
-        });
-        warmUp.start();
-        System.exit(run(args));
+        System.exit(runTyped(typed));
     }
 
-    /** Loads what a request takes; none is made. */
-    private static void warmUp() {
-        try {
-            Api.JSON.treeToValue(Api.JSON.readTree(Api.JSON.writeValueAsBytes(new Named(""))), Named.class);
-            URI.create("http://localhost/").toURL().openConnection();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    /** Runs the one command of this process as it was typed; gives its exit code. */
+    public static int runTyped(String... typed) {
+        String[] args = ShortForms.spelledOut(typed);
+        WarmUp.begin(worksOnStore(args));
+        return run(args);
     }
 
     private static boolean worksOnStore(String... args) {

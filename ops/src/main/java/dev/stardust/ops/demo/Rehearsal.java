@@ -143,7 +143,7 @@ public final class Rehearsal {
         stardust("rm", "--force", "c", "d");
         // The test guest has no agent, but the way to that answer is most of what a command takes.
         Main.run(toFirst("exec", "a", "true"));
-        Main.run(toFirst("run", "--rm", "image", "true"));
+        Main.runTyped(toFirst("run", "--rm", "image", "true"));
     }
 
     private static void works(String vm, Member host) {

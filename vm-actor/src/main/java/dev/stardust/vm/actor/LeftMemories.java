@@ -30,7 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The memory that VMs had when they moved away, in {@code left/VM.LIFE.SORT}: most of it need not be sent when they come back, nor what VMs of the
+ * The memory that VMs had when they moved away, in {@code moved/VM.LIFE.SORT}: most of it need not be sent when they come back, nor what VMs of the
  * same sort have of it. Nothing is known of these files but what their bytes say, so they are never synced. For any thread.
  */
 public final class LeftMemories implements AutoCloseable {
@@ -58,7 +58,7 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Those of the host with that data folder. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
-        this.folder = data.resolve("left");
+        this.folder = data.resolve("moved");
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;

@@ -123,6 +123,8 @@ final class SpareGuests implements AutoCloseable {
         return host.get(() -> Files.createDirectories(folder))
                 .thenCompose(made -> host.restored(VmRecord.of(spec.name(), spec, 0, VmState.STARTING, "")))
                 .thenCompose(machine -> DryRun.in(folder, spec.name(), blocking)
+                        // A guest that has been somebody takes other ways than one that has not.
+                        .thenCompose(once -> DryRun.in(folder, spec.name(), blocking))
                         .thenCompose(done -> machine.pause())
                         .thenApply(paused -> machine))
                 .toCompletableFuture();
