@@ -97,6 +97,9 @@ class PortableBundleTest {
                 .ok()
                 .out()
                 .contains("whole, signed by alice"));
+        there("run", Files.createLink(folder.resolve("shop.bin"), Path.of(file)).toString())
+                .refused(2, "ends in .smolmachine");
+        there("run", file, "-v", folder + ":/data").refused(2, "packed without memory");
         there("run", file, "--trusted-only").refused(REFUSED, "does not trust", "trusted-signers");
         Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"), StandardCopyOption.REPLACE_EXISTING);
         Cli.Answer run =

@@ -125,7 +125,7 @@ class PortableFolderTest {
         Cli.Answer run = pair.cli()
                 .run(JvmOptions.ofNative(), "run", file, "-v", folder.resolve("d") + ":/data")
                 .ok();
-        assertTrue(run.err().contains("it ran with -v FOLDER:/data -v FOLDER:/ro,"), run.toString());
+        assertTrue(run.err().contains("it ran with -v FOLDER:/data -v FOLDER:/ro:ro,"), run.toString());
         assertEquals("inside\nfile\n", pair.shell("shared", "cat /root/own; ls /data; ls /ro"));
         pair.remove("shared");
         LocalCluster.await("virtiofsd has ended", PortableNodes.LIMIT_MS, () -> !isServed());

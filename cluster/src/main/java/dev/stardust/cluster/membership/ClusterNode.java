@@ -16,6 +16,7 @@ import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.cluster.Cluster;
 import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,7 +58,7 @@ public final class ClusterNode<T> implements AutoCloseable {
     /**
      * Starts the first actor system; joining the cluster goes on in the background.
      *
-     * @param seedNodes asked at each start, see {@link HostDirectory#seedNodes}
+     * @param seedNodes asked at each start and until it has joined, see {@link HostDirectory#seedNodes}
      * @param guardian makes the behaviour of {@code /user} at each start
      */
     public static <T> ClusterNode<T> start(
@@ -102,7 +103,8 @@ public final class ClusterNode<T> implements AutoCloseable {
         if (closed) {
             return;
         }
-        Config config = PekkoConfig.of(self, seedNodes.get());
+        List<Address> seeds = seedNodes.get();
+        Config config = PekkoConfig.of(self, seeds);
         ActorSystemSetup setup = ActorSystemSetup.create(
                 BootstrapSetup.create(credentials == null ? config : ArteryTls.over(config)),
                 types,
@@ -112,7 +114,27 @@ public final class ClusterNode<T> implements AutoCloseable {
         }
         system = ActorSystem.create(guardian.get(), HostAddress.SYSTEM, setup);
         starts++;
+        followSeeds(system, seeds);
         var unused = system.getWhenTerminated().whenComplete((done, error) -> ended());
+    }
+
+    /**
+     * The host that was the oldest may have started anew since, and then waits for this one in turn. So until a system has joined it follows
+     * who is first.
+     */
+    private void followSeeds(ActorSystem<T> joining, List<Address> asked) {
+        CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS).execute(() -> {
+            Cluster cluster = Cluster.get(Adapter.toClassic(joining));
+            if (cluster.isTerminated()
+                    || cluster.state().getMembers().iterator().hasNext()) {
+                return;
+            }
+            List<Address> now = seedNodes.get();
+            if (!now.stream().findFirst().equals(asked.stream().findFirst())) {
+                cluster.joinSeedNodes(now);
+            }
+            followSeeds(joining, now);
+        });
     }
 
     private void ended() {

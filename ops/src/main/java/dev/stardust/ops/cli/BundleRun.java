@@ -90,10 +90,9 @@ final class BundleRun {
             return use.apply(at, checked);
         };
         // A node checks all of it anyway; to do so here first pays only where the file is to be sent.
-        Optional<String> there =
-                !BundleFile.isOnWeb(file) && Files.isRegularFile(Path.of(file)) && BundleFile.seemsPlain(Path.of(file))
-                        ? Upload.inPlace(client, Path.of(file))
-                        : Optional.empty();
+        Optional<String> there = !BundleFile.isOnWeb(file) && BundleFile.seemsPlain(Path.of(file))
+                ? Upload.inPlace(client, Path.of(file))
+                : Optional.empty();
         if (there.isPresent()) {
             shown = file;
             return ask.apply(there.get());

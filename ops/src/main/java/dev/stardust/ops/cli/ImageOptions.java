@@ -86,7 +86,8 @@ final class ImageOptions {
         if (command.given() || guest.given() || remove || !mounts) {
             throw new CliException(
                     CliException.USAGE,
-                    "-i, -t, -e, -w, -u, --rm, --secret, -v and what says how its guest is (--entrypoint, --hostname,"
+                    "-i, -t, -e, -w, -u, --rm" + (mounts ? "" : ", --secret, -v")
+                            + " and what says how its guest is (--entrypoint, --hostname,"
                             + " --disk-size and the like) are for an IMAGE that is started, as in 'stardust run IMAGE COMMAND'");
         }
     }

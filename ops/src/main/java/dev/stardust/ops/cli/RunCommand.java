@@ -3,6 +3,8 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
+import dev.stardust.vm.bundle.BundleFile;
+import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -191,6 +193,11 @@ final class RunCommand implements Callable<Integer> {
         }
         if (word != null && BundleRun.isNamedBy(word)) {
             return runBundle();
+        }
+        if (word != null && word.contains(".") && new File(word).isFile() && BundleFile.seemsOne(Path.of(word))) {
+            throw new CliException(
+                    CliException.USAGE,
+                    word + " is a packed VM, which is run by a name that ends in " + BundleRun.SUFFIX + ": rename it");
         }
         bundle.requireNone();
         if (alone) {

@@ -210,6 +210,15 @@ final class BundleRoutes {
         if (wanted.hasNonNull("host")) {
             picture.hostNamed(wanted.path("host").asText());
         }
+        if (wanted.has("volumes")
+                && (bundle.vm().hasMemory()
+                        || wanted.path("volumes").findValues("folder").size()
+                                < wanted.path("volumes").size())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    bundle.file()
+                            + " takes no volumes, and folders only if it was packed without memory (--disk-only): leave -v out");
+        }
         wanted.put("name", name).put("base", packed.name());
         String root = bundle.file().root();
 

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.Collection;
+import java.util.Optional;
 
 /**
  * A bundle that is read. Until it is opened with {@link #contents} no more is known of it than who signed it: all sizes in it are checked
@@ -63,14 +64,25 @@ public final class BundleFile implements AutoCloseable {
         return where.matches("(?is)https?://.*");
     }
 
-    /** Whether that begins like one that takes no password. Looks at nothing else, and so loads no native code. */
+    /** Whether that begins like one. Looks at nothing else, and so loads no native code. */
+    public static boolean seemsOne(Path path) {
+        return header(path).isPresent();
+    }
+
+    /** The same of one that takes no password. */
     public static boolean seemsPlain(Path path) {
+        return header(path).filter(header -> header.rounds() == 0).isPresent();
+    }
+
+    private static Optional<Header> header(Path path) {
+        if (!Files.isRegularFile(path)) {
+            return Optional.empty();
+        }
         try (InputStream in = Files.newInputStream(path)) {
             byte[] begin = in.readNBytes(BundleFormat.HEADER_BYTES);
-            return begin.length == BundleFormat.HEADER_BYTES
-                    && Header.read(begin, path).rounds() == 0;
+            return begin.length == BundleFormat.HEADER_BYTES ? Optional.of(Header.read(begin, path)) : Optional.empty();
         } catch (IOException e) {
-            return false; // Who opens it is told why.
+            return Optional.empty(); // Who opens it is told why.
         }
     }
 

@@ -12,7 +12,6 @@ import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.network.PortForward;
-import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
@@ -53,22 +52,27 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
     /**
      * What is told to who runs it, and is given by nobody else.
      *
-     * @param ports those that led to it
-     * @param folders where in the guest it had folders of its host
+     * @param ports those that led to it; of their addresses loopback alone is kept
+     * @param folders where in the guest it had folders of its host, each with {@code :ro} behind it if it only read
      */
     public record Wants(List<PortForward> ports, List<String> folders) {
         public Wants {
             ports = ports.stream()
-                    .map(port -> new PortForward(port.hostPort(), port.guestPort(), null, port.protocol()))
+                    .map(port -> new PortForward(
+                            port.hostPort(),
+                            port.guestPort(),
+                            "127.0.0.1".equals(port.address()) ? port.address() : null,
+                            port.protocol()))
                     .toList();
             folders = List.copyOf(folders);
-            require(folders.stream()
-                    .allMatch(path -> VolumeMount.wrongPath(path).isEmpty()));
+            require(folders.stream().allMatch(path -> VolumeMount.wrongPath(path.replaceFirst(":ro$", ""))
+                    .isEmpty()));
         }
 
         private static Wants of(ResolvedSpec vm) {
-            List<String> folders =
-                    vm.extras().folders().stream().map(FolderMount::path).toList();
+            List<String> folders = vm.extras().folders().stream()
+                    .map(folder -> folder.path() + (folder.readOnly() ? ":ro" : ""))
+                    .toList();
             return folders.isEmpty() && vm.hostPorts().isEmpty() ? null : new Wants(vm.hostPorts(), folders);
         }
 

@@ -1,0 +1,35 @@
+package dev.stardust.cluster.membership;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.registry.FakeRegistry;
+import dev.stardust.cluster.registry.LeaseKeeper;
+import dev.stardust.cluster.registry.Op;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class SeedChangeTest {
+    @Test
+    void aNodeThatWaitsForAnOlderOneFoundsTheClusterOnceItIsTheOldestItself() throws Exception {
+        FakeRegistry registry = new FakeRegistry();
+        int[] ports = new int[2];
+        try (ServerSocket one = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                ServerSocket two = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            ports[0] = one.getLocalPort();
+            ports[1] = two.getLocalPort();
+        }
+        TalkingNode.enter(registry, "older", ports[0]);
+        TalkingNode.enter(registry, "a", ports[1]);
+        try (ClusterNode<Void> a = TalkingNode.start(registry, "a", ports[1], answer -> {})) {
+            assertEquals(0, TalkingNode.up(a));
+            TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("older"), "not renewed"));
+            while (TalkingNode.up(a) == 0) {
+                Thread.sleep(50);
+            }
+            assertEquals(1, a.starts());
+        }
+    }
+}
