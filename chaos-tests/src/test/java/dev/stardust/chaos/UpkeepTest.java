@@ -95,7 +95,9 @@ class UpkeepTest {
     @Test
     void onlyPagesThatTheTargetLacksAreSentAndABusyGuestIsSlowed() throws Exception {
         operator.out("cluster set cpu-baseline x86-64-v2");
-        String filled = ", placement: {prefer: {rack: node-1}}, args: fill_mib=16 random_pct=100 hb_ms=100 disk_read=0";
+        // Not every KVM has that level.
+        String filled = ", hypervisor: qemu, placement: {prefer: {rack: node-1}},"
+                + " args: fill_mib=16 random_pct=100 hb_ms=100 disk_read=0";
         operator.with(
                         "deploy",
                         file(
@@ -131,7 +133,7 @@ class UpkeepTest {
                         file(
                                 "busy",
                                 "",
-                                "name: busy, placement: {prefer: {rack: node-1}}, args: ws_mib=2 rate_mibs=8 random_pct=100 tick_us=1000 hb_ms=100 disk_read=0"))
+                                "name: busy, hypervisor: qemu, placement: {prefer: {rack: node-1}}, args: ws_mib=2 rate_mibs=8 random_pct=100 tick_us=1000 hb_ms=100 disk_read=0"))
                 .ok();
         works("busy", "node-1");
         String told = operator.out("migrate busy --to node-2 --bandwidth 4MiB/s --max-downtime 300ms");
