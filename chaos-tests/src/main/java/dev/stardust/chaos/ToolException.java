@@ -34,4 +34,11 @@ public final class ToolException extends RuntimeException {
     public int exitCode() {
         return exitCode;
     }
+
+    /** Fails a run of which something does not hold. */
+    public static void require(boolean holds, String otherwise) {
+        if (!holds) {
+            throw new ToolException(INTERNAL, otherwise);
+        }
+    }
 }

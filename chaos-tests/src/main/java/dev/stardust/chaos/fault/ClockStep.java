@@ -1,5 +1,7 @@
 package dev.stardust.chaos.fault;
 
+import static dev.stardust.chaos.ToolException.require;
+
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.event.Happening;
 import dev.stardust.ops.demo.GuestLog;
@@ -38,14 +40,14 @@ final class ClockStep {
         for (int second = 0; second < Stage.OUTLAST_S; second++) {
             for (String vm : stage.vms()) {
                 GuestLog.read(stage.hostOf(vm).serialLog(vm)).last().ifPresent(beat -> {
-                    Stage.require(beat.n() >= beats.getOrDefault(vm, 0L), vm + " was started anew");
+                    require(beat.n() >= beats.getOrDefault(vm, 0L), vm + " was started anew");
                     beats.put(vm, beat.n());
                 });
             }
             Thread.sleep(1_000);
         }
         long sinceNs = System.nanoTime() - TimeUnit.SECONDS.toNanos(Stage.OUTLAST_S / 4);
-        stage.vms().forEach(vm -> Stage.require(stage.pulse().since(vm, sinceNs).isPresent(), vm + " has ended"));
+        stage.vms().forEach(vm -> require(stage.pulse().since(vm, sinceNs).isPresent(), vm + " has ended"));
     }
 
     /** By the time of its latest event, which is of the probe. */
@@ -54,7 +56,7 @@ final class ClockStep {
         long atMs = new ObjectMapper()
                 .readValue(events.get(events.size() - 1), Happening.class)
                 .atMs();
-        Stage.require(
+        require(
                 Math.abs(atMs - System.currentTimeMillis() - step.toMillis()) < Stage.LIMIT_MS,
                 "the clock of " + host.name() + " did not step");
     }

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.fault;
 
+import static dev.stardust.chaos.ToolException.require;
+
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -25,7 +27,7 @@ final class DiskFaults {
         Member other = stage.otherThan(host);
         Probe probe = stage.probe(other);
         probe.requireReadOn(other);
-        Stage.require(!LocalCluster.nodeProcesses(host).isEmpty(), host.name() + " has ended on its full disk");
+        require(!LocalCluster.nodeProcesses(host).isEmpty(), host.name() + " has ended on its full disk");
         SmallDisks.makeRoom(host);
         stage.settle();
         probe.requireReadOn(host);
@@ -41,7 +43,7 @@ final class DiskFaults {
         Probe probe = stage.probe(stage.otherThan(host));
         probe.requireReadOn(host);
         probe.remove();
-        Stage.require(shim.delayedSyncs() > before, host.name() + " took chunks and a VM without a sync");
+        require(shim.delayedSyncs() > before, host.name() + " took chunks and a VM without a sync");
         shim.delaySyncs(STALLED);
         String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> {}).orElse("they stayed");
         shim.delaySyncs(Duration.ZERO);

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.fault;
 
+import static dev.stardust.chaos.ToolException.require;
+
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.File;
 import java.io.IOException;
@@ -28,10 +30,10 @@ final class FlippedBits {
                 flipped += flip(file, probe.stamp(), stage.random());
             }
         }
-        Stage.require(flipped > 0, "the image is not in " + segments);
+        require(flipped > 0, "the image is not in " + segments);
         boolean read = probe.isReadOn(host);
         probe.requireReadOn(other);
-        Stage.require(setAside.length() > setAsideBefore, host.name() + " has set no damaged chunk aside");
+        require(setAside.length() > setAsideBefore, host.name() + " has set no damaged chunk aside");
         probe.remove();
         return flipped + " bits; a new guest there " + (read ? "read the right bytes" : "got a disk error");
     }

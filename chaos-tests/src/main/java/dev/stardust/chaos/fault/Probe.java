@@ -1,5 +1,8 @@
 package dev.stardust.chaos.fault;
 
+import static dev.stardust.chaos.ToolException.require;
+
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
@@ -9,9 +12,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -41,17 +41,9 @@ final class Probe {
         for (int at = 0; at < BYTES; at += BLOCK_BYTES) {
             ByteBuffer.wrap(bytes).putLong(at, stamp);
         }
-        sha256 = sha256(bytes);
+        sha256 = Sha256.of(bytes);
         Path file = Files.write(nodes.folder().resolve("probe.raw"), bytes);
         job("/images", Map.of("name", NAME, "path", file.toString()));
-    }
-
-    private static String sha256(byte[] bytes) {
-        try {
-            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
     }
 
     /** What each block begins with. The rest is random, so that stores keep it as it is. */
@@ -60,7 +52,7 @@ final class Probe {
     }
 
     void requireReadOn(Member host) {
-        Stage.require(isReadOn(host), "a guest on " + host.name() + " got a disk error");
+        require(isReadOn(host), "a guest on " + host.name() + " got a disk error");
     }
 
     /** Whether a guest there reads it all; if not, it was told of an error. Other bytes than the image's fail the run. */
@@ -85,7 +77,7 @@ final class Probe {
                     || log.complaints().stream().anyMatch(line -> line.contains("a read failed"));
         });
         Optional<String> read = GuestLog.read(serial).diskSha256();
-        Stage.require(
+        require(
                 read.stream().allMatch(sha256::equals),
                 "a guest on " + host.name() + " was given other bytes than its image has");
         nodes.client(asked).delete("/vms/" + NAME + "?force=true");

@@ -1,7 +1,8 @@
 package dev.stardust.chaos.fault;
 
+import static dev.stardust.chaos.ToolException.require;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.net.Network;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -34,12 +35,6 @@ record Stage(
     /** What is done about once a second while a fault lasts; for the first time with 0. */
     interface EachSecond {
         void at(int second) throws IOException;
-    }
-
-    static void require(boolean holds, String otherwise) {
-        if (!holds) {
-            throw new ToolException(ToolException.INTERNAL, otherwise);
-        }
     }
 
     /** Where a VM has beaten last. */

@@ -1,7 +1,8 @@
 package dev.stardust.chaos.soak;
 
+import static dev.stardust.chaos.ToolException.require;
+
 import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
@@ -204,11 +205,5 @@ final class UpgradeCommand implements Callable<Integer> {
         Member result = step.run();
         steps.row(what, Long.toString((System.nanoTime() - beganNs) / 1_000_000));
         return result;
-    }
-
-    private static void require(boolean holds, String otherwise) {
-        if (!holds) {
-            throw new ToolException(ToolException.INTERNAL, otherwise);
-        }
     }
 }

@@ -129,12 +129,14 @@ public final class LeftMemories implements AutoCloseable {
      * @param links takes links to those that may be replaced or deleted meanwhile
      */
     public synchronized List<Path> like(ResolvedSpec vm, Path links) throws IOException {
-        if (Files.exists(file(vm))) {
-            return List.of(Files.createLink(links.resolve("own"), file(vm)));
+        Path own = file(vm);
+        if (Files.exists(own)) {
+            return List.of(Files.createLink(links.resolve("own"), own));
         }
+        String sort = sort(vm);
         List<Path> found = new ArrayList<>();
-        for (Path other : sort(vm).equals(ALONE) ? List.<Path>of() : newestFirst()) {
-            if (found.size() < MOST_OF_OTHERS && other.getFileName().toString().endsWith("." + sort(vm))) {
+        for (Path other : sort.equals(ALONE) ? List.<Path>of() : newestFirst()) {
+            if (found.size() < MOST_OF_OTHERS && other.getFileName().toString().endsWith("." + sort)) {
                 found.add(Files.createLink(links.resolve("other-" + found.size()), other));
             }
         }
