@@ -23,8 +23,13 @@ final class GuestSpec {
 
     /** Fill and working set are 128 MiB together, 32 of which are written at 100 MiB a second. */
     static String commandLine(long seed) {
-        return "fill_mib=96 ws_mib=32 rate_mibs=100 random_pct=50 disk_kibs=256 hb_ms=" + HEARTBEAT_MS
-                + " tick_us=1000 seed=" + seed;
+        return commandLine(seed, true);
+    }
+
+    /** One that is not busy has as much memory filled, and only watches the time. */
+    static String commandLine(long seed, boolean busy) {
+        return "fill_mib=96 ws_mib=32 " + (busy ? "rate_mibs=100 disk_kibs=256" : "rate_mibs=0") + " random_pct=50 hb_ms="
+                + HEARTBEAT_MS + " tick_us=1000 seed=" + seed;
     }
 
     /** Copies the test guest out of the class path. */

@@ -54,7 +54,8 @@ record GuestVerdict(long gapUs, long idleGapUs, String wrong) {
         if (last.errors() != 0) {
             return "the guest counts " + last.errors() + " errors";
         }
-        if (last.diskChecked() <= at.diskChecked()) {
+        // An idle guest has never read one.
+if (at.diskChecked() > 0 && last.diskChecked() <= at.diskChecked()) {
             return "no disk block was read back since";
         }
         return "";

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.bench;
 
+import java.util.regex.Pattern;
+import dev.stardust.chaos.bench.StardustContender.Known;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
@@ -54,6 +56,9 @@ final class MigratePart implements Callable<Integer> {
             defaultValue = "20",
             description = "QEMU's downtime-limit (default 20)")
     private int downtimeMs;
+
+    @Option(names = "--rows", paramLabel = "REGEX", defaultValue = ".", description = "only the rows whose names have a match")
+    private Pattern rows;
 
     @Spec
     private CommandSpec spec;
@@ -136,7 +141,8 @@ final class MigratePart implements Callable<Integer> {
         if (withQemu()) {
             addQemu(all, network, folder, image);
         }
-        // Last, so that guests are ended before their nodes and networks.
+        all.keySet().removeIf(contender -> !rows.matcher(contender.name()).find());
+// Last, so that guests are ended before their nodes and networks.
         all.keySet().forEach(c -> teardown.add(c::end));
         return all;
     }
@@ -150,18 +156,11 @@ final class MigratePart implements Callable<Integer> {
         cluster.form(image);
         System.out.println("Saving the base that clones start from");
         cluster.saveBase();
-        all.put(
-                new StardustContender(
-                        cluster, "Stardust, plain", StardustContender.Known.NOTHING, folder.resolve("plain")),
-                rounds);
-        all.put(
-                new StardustContender(
-                        cluster, "Stardust, clone", StardustContender.Known.BASE, folder.resolve("clone")),
-                rounds);
-        all.put(
-                new StardustContender(
-                        cluster, "Stardust, way back", StardustContender.Known.OLDER_COPY, folder.resolve("back")),
-                rounds);
+        all.put(new StardustContender(cluster, "Stardust, plain", Known.NOTHING, true, folder.resolve("plain")), rounds);
+        all.put(new StardustContender(cluster, "Stardust, clone", Known.BASE, true, folder.resolve("clone")), rounds);
+        all.put(new StardustContender(cluster, "Stardust, way back", Known.OLDER_COPY, true, folder.resolve("back")), rounds);
+        all.put(new StardustContender(cluster, "Stardust, idle", Known.NOTHING, false, folder.resolve("idle")), rounds);
+        all.put(new StardustContender(cluster, "Stardust, idle, back", Known.OLDER_COPY, false, folder.resolve("idle-back")), rounds);
     }
 
     private void addQemu(Map<Contender, Integer> all, Network network, Path folder, Path image) throws IOException {
@@ -169,6 +168,7 @@ final class MigratePart implements Callable<Integer> {
         int khz = Microvm.tscKhz();
         int fewer = Math.max(1, rounds / VARIANT_SHARE);
         all.put(new QemuContender("QEMU", folder.resolve("q1"), image, hosts, khz, downtimeMs, false), rounds);
+all.put(new QemuContender("QEMU, idle", folder.resolve("q4"), image, hosts, khz, downtimeMs, false).idle(), rounds);
         all.put(
                 new QemuContender(
                         "QEMU, 300 ms allowed",

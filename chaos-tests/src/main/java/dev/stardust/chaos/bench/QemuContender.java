@@ -28,6 +28,7 @@ final class QemuContender implements Contender {
     private final int tscKhz;
     private final int downtimeMs;
     private final boolean multifdZstd;
+private boolean busy = true;
     private int at;
     private int starts;
     private int processes;
@@ -70,7 +71,7 @@ final class QemuContender implements Contender {
 
     @Override
     public void start() throws IOException {
-        commandLine = GuestSpec.commandLine(++starts) + " tsc_khz=" + tscKhz;
+        commandLine = GuestSpec.commandLine(++starts, busy) + " tsc_khz=" + tscKhz;
         for (int attempt = 1; ; attempt++) {
             Files.deleteIfExists(folder.resolve("serial.log"));
             Files.deleteIfExists(folder.resolve("disk.img"));
@@ -198,5 +199,11 @@ final class QemuContender implements Contender {
             running.close();
             running = null;
         }
+    }
+
+    /** Its guest writes nothing. */
+    QemuContender idle() {
+        busy = false;
+        return this;
     }
 }

@@ -74,7 +74,7 @@ final class StardustCluster implements AutoCloseable {
     }
 
     /** Starts a VM on node {@code n}: a plain one with a seed, or a clone of the base when {@code seed} is null. */
-    void run(String vm, int n, Long seed) {
+    void run(String vm, int n, Long seed, boolean busy) {
         Map<String, Object> request = new LinkedHashMap<>();
         request.put("name", vm);
         request.put("host", member(n).name());
@@ -82,7 +82,7 @@ final class StardustCluster implements AutoCloseable {
             request.put("base", BASE);
         } else {
             request.put("memory", GuestSpec.MEMORY_MIB + "MiB");
-            request.put("args", GuestSpec.commandLine(seed));
+            request.put("args", GuestSpec.commandLine(seed, busy));
             request.put("disks", List.of(Map.of("image", IMAGE)));
         }
         await(api().post("/vms", request), vm);
@@ -98,12 +98,12 @@ final class StardustCluster implements AutoCloseable {
      */
     void saveBase() {
         String origin = "base-origin";
-        run(origin, 0, (long) BASE_SEED);
+        run(origin, 0, (long) BASE_SEED, true);
         await(api().post("/bases", Map.of("name", BASE, "vm", origin, "when", "ready")), BASE);
         remove(origin);
         for (int n = 0; n < NODES - 1; n++) {
             String clone = "base-there-" + n;
-            run(clone, n, null);
+            run(clone, n, null, true);
             remove(clone);
         }
     }

@@ -31,6 +31,7 @@ final class StardustContender implements Contender {
     private final StardustCluster cluster;
     private final String name;
     private final Known known;
+private final boolean busy;
     private final Path kept;
     private int at;
     private int starts;
@@ -42,10 +43,11 @@ final class StardustContender implements Contender {
      *
      * @param folder where a link keeps the serial output of a host that the guest has left
      */
-    StardustContender(StardustCluster cluster, String name, Known known, Path folder) throws IOException {
+    StardustContender(StardustCluster cluster, String name, Known known, boolean busy, Path folder) throws IOException {
         this.cluster = cluster;
         this.name = name;
         this.known = known;
+this.busy = busy;
         this.kept = Files.createDirectories(folder).resolve("left.log");
     }
 
@@ -59,8 +61,8 @@ final class StardustContender implements Contender {
         at = 0;
         history = new SerialHistory();
         starts++;
-        vm = known.name().toLowerCase(Locale.ROOT).replace('_', '-') + "-" + starts;
-        cluster.run(vm, at, known == Known.BASE ? null : (long) starts);
+        vm = known.name().toLowerCase(Locale.ROOT).replace('_', '-') + (busy ? "-" : "-idle-") + starts;
+        cluster.run(vm, at, known == Known.BASE ? null : (long) starts, busy);
         LocalCluster.await(vm + " works", READY_TIMEOUT_MS, () -> log().last().isPresent());
         if (known == Known.OLDER_COPY) {
             move();

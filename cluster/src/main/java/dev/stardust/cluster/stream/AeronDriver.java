@@ -51,6 +51,11 @@ public final class AeronDriver implements AutoCloseable {
      * @param datagramBytes the payload of the largest datagrams that it sends: {@link DatagramSize}
      */
     public static AeronDriver start(Path folder, int datagramBytes) {
+        return start(folder, datagramBytes, SocketOptions.NONE);
+    }
+
+    /** As the other, and many datagrams take one call where the system has the options for that. */
+    public static AeronDriver start(Path folder, int datagramBytes, SocketOptions options) {
         try {
             Files.createDirectories(folder.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
@@ -66,6 +71,8 @@ public final class AeronDriver implements AutoCloseable {
                     .asyncExecutorIdleStrategy(new SleepingMillisIdleStrategy(StreamIdle.REST_MS))
                     .termBufferSparseFile(true)
                     .mtuLength(datagramBytes)
+.sendChannelEndpointSupplier((channel, status, context) -> new BatchingSender(channel, status, context, options))
+.receiveChannelEndpointSupplier((channel, dispatcher, status, context) -> new JoiningReceiver(channel, dispatcher, status, context, options))
                     .socketRcvbufLength(receiveBytes)
                     .socketSndbufLength(sendBufferBytes())
                     .initialWindowLength(Math.min(receiveBytes / 2, TERM_BYTES / 2))

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -200,7 +201,7 @@ public final class Member implements AutoCloseable {
         Path probes = Files.createDirectories(data.resolve("run").resolve("kvm"));
         CompletableFuture<Hypervisors> found = CompletableFuture.supplyAsync(() -> findHypervisors(probes), blocking);
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
-        AeronDriver driver = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes));
+        AeronDriver driver = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
         StreamTransport transport = opening(
                         StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()))
                 .reserving()

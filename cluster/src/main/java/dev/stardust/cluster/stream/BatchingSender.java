@@ -1,0 +1,98 @@
+package dev.stardust.cluster.stream;
+
+import java.nio.ByteBuffer;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import io.aeron.driver.MediaDriver;
+import java.net.PortUnreachableException;
+import java.lang.reflect.Field;
+import io.aeron.driver.NetworkPublication;
+import io.aeron.driver.media.SendChannelEndpoint;
+import org.agrona.concurrent.status.AtomicCounter;
+import io.aeron.driver.media.UdpChannel;
+/** Sends dozens of datagrams by one call where the kernel can. On the wire they are those that Aeron would send one by one. */
+final class BatchingSender extends SendChannelEndpoint {
+
+    private static final Logger LOG = LoggerFactory.getLogger(BatchingSender.class);
+
+    private final SocketOptions options;
+    private final int datagramBytes;
+    private UdpOffload offload;
+    private boolean cuts;
+
+    BatchingSender(UdpChannel channel, AtomicCounter status, MediaDriver.Context context, SocketOptions options) {
+        super(channel, status, context);
+        this.options = options;
+        datagramBytes = context.mtuLength();
+    }
+
+    @Override
+    public void openDatagramChannel(AtomicCounter status) {
+        super.openDatagramChannel(status);
+        offload = new UdpOffload(options, sendDatagramChannel);
+        cuts = offload.cutAt(datagramBytes);
+    }
+
+    /** Aeron has one number for the size of frames, which its client has been given, and for how much it hands over at once. */
+    @Override
+    public void registerForSend(NetworkPublication publication) {
+        super.registerForSend(publication);
+        try {
+            Field atOnce = NetworkPublication.class.getDeclaredField("mtuLength");
+            atOnce.setAccessible(true);
+            if (cuts && atOnce.getInt(publication) == datagramBytes) {
+                int datagrams = Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.MAX_MTU_BYTES / datagramBytes);
+                atOnce.setInt(publication, datagrams * datagramBytes);
+            }
+        } catch (ReflectiveOperationException e) {
+            LOG.info("datagrams go one by one: {}", e.toString());
+        }
+    }
+
+    /** What is short of all is sent again, which does no harm. */
+    @Override
+    public int send(ByteBuffer frames) {
+        int from = frames.position();
+        int to = frames.limit();
+        if (to - from <= datagramBytes) {
+            return super.send(frames);
+        }
+        int at = from;
+        while (at < to) {
+            int sent = sendSome(frames.limit(to), at, to);
+            if (sent == 0) {
+                break;
+            }
+            at += sent;
+        }
+        return at - from;
+    }
+
+    private int sendSome(ByteBuffer frames, int at, int to) {
+        int one = Datagrams.end(frames, at, to, datagramBytes);
+        // A stream that was asked for larger frames has them go whole.
+        if (offload.cutAt(cuts && one - at <= datagramBytes ? datagramBytes : 0) && cuts && one - at == datagramBytes) {
+            int end = Datagrams.batchEnd(frames, at, to, datagramBytes);
+            try {
+                return sendDatagramChannel.write(frames.limit(end).position(at));
+            } catch (PortUnreachableException e) {
+                return 0;
+            } catch (IOException e) {
+                return sendUncut(frames.limit(one).position(at), e);
+            }
+        }
+        return super.send(frames.limit(one).position(at));
+    }
+
+    /** A device without checksums of its own, or a way that takes smaller packets, refuses a batch and takes a datagram. */
+    private int sendUncut(ByteBuffer datagram, IOException refusal) {
+        offload.cutAt(0);
+        int sent = super.send(datagram);
+        if (sent > 0) {
+            LOG.info("datagrams to {} go one by one: {}", connectAddress, refusal.getMessage());
+            cuts = false;
+        }
+        return sent;
+    }
+}

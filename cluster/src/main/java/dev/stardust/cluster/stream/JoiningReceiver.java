@@ -1,0 +1,55 @@
+package dev.stardust.cluster.stream;
+
+import java.nio.ByteBuffer;
+import java.net.InetSocketAddress;
+import io.aeron.driver.MediaDriver;
+import io.aeron.driver.DataPacketDispatcher;
+import io.aeron.driver.media.ReceiveChannelEndpoint;
+import org.agrona.concurrent.status.AtomicCounter;
+import io.aeron.driver.media.UdpChannel;
+/** Takes dozens of datagrams by one call where the kernel can, and gives Aeron as one packet those that follow each other. */
+final class JoiningReceiver extends ReceiveChannelEndpoint {
+
+    private final SocketOptions options;
+    private boolean joins;
+
+    /** What the kernel joined and Aeron must not: between position and limit. */
+    private final ByteBuffer rest = ByteBuffer.allocateDirect(StreamSession.MAX_MTU_BYTES).limit(0);
+
+    
+    private InetSocketAddress sender;
+
+    JoiningReceiver(
+            UdpChannel channel,
+            DataPacketDispatcher dispatcher,
+            AtomicCounter status,
+            MediaDriver.Context context,
+            SocketOptions options) {
+        super(channel, dispatcher, status, context);
+        this.options = options;
+    }
+
+    @Override
+    public void openDatagramChannel(AtomicCounter status) {
+        super.openDatagramChannel(status);
+        joins = new UdpOffload(options, receiveDatagramChannel).join();
+    }
+
+    @Override
+    public InetSocketAddress receive(ByteBuffer packet) {
+        if (rest.hasRemaining()) {
+            int length = Datagrams.runEnd(rest, rest.position(), rest.limit()) - rest.position();
+            packet.clear().put(0, rest, rest.position(), length).position(length);
+            rest.position(rest.position() + length);
+            return sender;
+        }
+        sender = super.receive(packet);
+        int length = packet.position();
+        int end = joins && sender != null ? Datagrams.runEnd(packet, 0, length) : length;
+        if (end < length) {
+            rest.clear().put(0, packet, end, length - end).limit(length - end);
+            packet.position(end);
+        }
+        return sender;
+    }
+}

@@ -1,0 +1,25 @@
+package dev.stardust.hypervisor.libc;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.lang.ref.Reference;
+/** What Java cannot do with its own sockets. */
+public final class Sockets {
+
+    private static final long SYS_SETSOCKOPT = 54;
+
+    private Sockets() {}
+
+    /** Sets an option of Linux that is a number; false where it is unknown, and on other systems. */
+    public static boolean setOption(int fd, int level, int name, int value) {
+        if (!HostSystem.IS_LINUX) {
+            return false;
+        }
+        ByteBuffer number = ByteBuffer.allocateDirect(Integer.BYTES).order(ByteOrder.nativeOrder()).putInt(0, value);
+        try {
+            return Libc.C.syscall(SYS_SETSOCKOPT, fd, level, name, Libc.address(number), Integer.BYTES, 0) == 0;
+        } finally {
+            Reference.reachabilityFence(number);
+        }
+    }
+}
