@@ -59,16 +59,16 @@ public final class AeronDriver implements AutoCloseable {
         try {
             Files.createDirectories(folder.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
+HelperIdle helper = new HelperIdle();
             MediaDriver driver = MediaDriver.launch(new MediaDriver.Context()
                     .aeronDirectoryName(folder.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
                     .dirDeleteOnShutdown(true)
                     .threadingMode(ThreadingMode.SHARED)
-                    .sharedIdleStrategy(new RestingIdle(2))
+                    .sharedIdleStrategy(new RestingIdle(2, helper::wake))
                     .publicationTermBufferLength(TERM_BYTES)
                     .ipcTermBufferLength(TERM_BYTES)
-                    // The helper opens files and looks up names; by default it costs 3% of a core when idle.
-                    .asyncExecutorIdleStrategy(new SleepingMillisIdleStrategy(StreamIdle.REST_MS))
+.asyncExecutorIdleStrategy(helper)
                     .termBufferSparseFile(true)
                     .mtuLength(datagramBytes)
 .sendChannelEndpointSupplier((channel, status, context) -> new BatchingSender(channel, status, context, options))

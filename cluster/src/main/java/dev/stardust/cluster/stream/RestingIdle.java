@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import io.aeron.logbuffer.FrameDescriptor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.agrona.concurrent.IdleStrategy;
@@ -16,20 +17,27 @@ final class RestingIdle implements IdleStrategy {
     private static final int NAPS_OF_WORK = 20;
 
     private final IdleStrategy napping;
+private final Runnable afterCommands;
     private int naps;
 
     /**
      * Waits.
      *
      * @param longestNapMs while work is to be expected
+     * @param afterCommands is run after work that was not, or not only, datagrams
      */
-    RestingIdle(long longestNapMs) {
+    RestingIdle(long longestNapMs, Runnable afterCommands) {
+        this.afterCommands = afterCommands;
         napping = StreamIdle.napping(longestNapMs);
     }
 
     @Override
     public void idle(int workCount) {
         if (workCount > 0) {
+            // Of datagrams Aeron counts the bytes.
+            if (workCount % FrameDescriptor.FRAME_ALIGNMENT != 0) {
+                afterCommands.run();
+            }
             reset();
         } else {
             idle();

@@ -28,15 +28,19 @@ public final class StreamTransport implements AutoCloseable {
     /** What five streams take of the disk. */
     private static final long AMPLE_BYTES = 16 << 20;
 
+private static final int BRIEF_SHARE = 5;
+
     private final SecureRandom random = new SecureRandom();
     private final Path aeronFolder;
     private final String endpoint;
+private final long restMs;
     private Aeron aeron;
     private boolean closed;
     private volatile boolean seals;
     private volatile boolean reserves;
 
-    private StreamTransport(Path aeronFolder, String endpoint) {
+    private StreamTransport(Path aeronFolder, String endpoint, long restMs) {
+this.restMs = restMs;
         this.aeronFolder = aeronFolder;
         this.endpoint = endpoint;
         this.aeron = client(aeronFolder);
@@ -50,10 +54,15 @@ public final class StreamTransport implements AutoCloseable {
      * @throws StreamException DRIVER when there is no driver
      */
     public static StreamTransport connect(Path aeronFolder, String endpoint) {
-        return new StreamTransport(aeronFolder, endpoint);
+        return new StreamTransport(aeronFolder, endpoint, StreamIdle.REST_MS);
     }
 
-    private static Aeron client(Path aeronFolder) {
+    /** As {@link #connect}, for a short while: it hears of senders sooner, and costs more while none comes. */
+    public static StreamTransport connectBriefly(Path aeronFolder, String endpoint) {
+        return new StreamTransport(aeronFolder, endpoint, Math.max(1, StreamIdle.REST_MS / BRIEF_SHARE));
+    }
+
+    private Aeron client(Path aeronFolder) {
         if (!Files.isDirectory(aeronFolder)) {
             throw new StreamException(
                     Reason.DRIVER, "no media driver in " + aeronFolder + ": is the node running, and may we read it?");
@@ -62,7 +71,8 @@ public final class StreamTransport implements AutoCloseable {
             return Aeron.connect(new Aeron.Context()
                     .aeronDirectoryName(aeronFolder.toString())
                     .driverTimeoutMs(AeronDriver.TIMEOUT_MS)
-                    .idleStrategy(new SleepingMillisIdleStrategy(StreamIdle.REST_MS))
+                    .idleStrategy(new SleepingMillisIdleStrategy(restMs))
+.awaitingIdleStrategy(StreamIdle.napping(1))
                     .errorHandler(e -> LOG.warn("stream transport: {}", e.toString()))
                     .subscriberErrorHandler(e -> LOG.warn("stream receiver: {}", e.toString())));
         } catch (AeronException e) {

@@ -13,7 +13,8 @@ final class LinePacking {
     static long mask(long page) {
         long mask = 0;
         for (int i = 0; i < LINE; i++) {
-            if (Pages.line(page + (long) i * LINE) != 0) {
+            long line = page + (long) i * LINE;
+            if (UnsafeApi.getLong(line) != 0 || Pages.line(line) != 0) {
                 mask |= 1L << i;
             }
         }

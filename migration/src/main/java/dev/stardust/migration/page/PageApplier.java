@@ -1,5 +1,7 @@
 package dev.stardust.migration.page;
 
+import dev.stardust.hypervisor.libc.Libc;
+import org.agrona.UnsafeApi;
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_LINES;
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_ZSTD;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
@@ -43,12 +45,13 @@ public final class PageApplier implements AutoCloseable {
     private final PageFrameFlyweight frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);
     private final ByteBuffer inflated = ByteBuffer.allocateDirect(PageFrameFlyweight.MAX_DATA_LENGTH);
     private final long inflatedAddress = BufferUtil.address(inflated);
-    private final ByteBuffer page = BufferUtil.allocateDirectAligned(Pages.SIZE, Pages.SIZE);
-    private final long pageAddress = BufferUtil.address(page);
+    private final ByteBuffer unpacked = BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
+    private final long unpackedAddress = BufferUtil.address(unpacked);
     private final ZstdDecompressCtx zstd = new ZstdDecompressCtx();
     private final long[] told = new long[KIND_BLOCK + 1];
 
     private long sequence;
+private int file = -1;
     private int round;
     private boolean complete;
     private byte[] state = NO_STATE;
@@ -70,6 +73,15 @@ public final class PageApplier implements AutoCloseable {
         this.base = base;
         this.diskBlocks = diskBlocks.clone();
         this.disks = disks;
+    }
+
+    /**
+     * Pages are written to the file that the memory maps, which costs a third of the faults of new ones. They are not mapped by it.
+     *
+     * @param fd -1 for none
+     */
+    public void writesTo(int fd) {
+        file = fd;
     }
 
     /** Adds the next file of the index of {@link KnownPages} that the source may have got. */
@@ -134,24 +146,58 @@ public final class PageApplier implements AutoCloseable {
             int run = (int) frame.run(i);
             int kind = frame.kind(i);
             told[kind] += run;
-            for (int n = 0; n < run; n++) {
-                switch (kind) {
-                    case KIND_ZERO -> {
-                        // Reading is cheaper than making a page of our own that is zero already.
-                        if (!Pages.isZero(memory.page(first + n))) {
-                            Pages.clear(memory.page(first + n));
-                        }
+            switch (kind) {
+                case KIND_ZERO -> clear(first, run);
+                case KIND_BASE -> put(base.page(first), first, run);
+                case KIND_SAME_AS -> copy(frame.disk(i), (int) frame.source(i), first, run);
+                case KIND_DATA -> {
+                    for (int n = 0; n < run; n++) {
+                        data += unpack(data, lines, unpackedAddress + (long) n * Pages.SIZE);
                     }
-                    case KIND_BASE -> Pages.copy(base.page(first + n), memory.page(first + n));
-                    case KIND_SAME_AS ->
-                        Pages.copy(sources.get(frame.disk(i)).page((int) frame.source(i) + n), memory.page(first + n));
-                    case KIND_DATA -> data += unpack(data, lines, memory.page(first + n));
-                    default -> {
-                        data += unpack(data, lines, pageAddress);
-                        disks.block(frame.disk(i), first + n, pageAddress);
+                    put(unpackedAddress, first, run);
+                }
+                default -> {
+                    for (int n = 0; n < run; n++) {
+                        data += unpack(data, lines, unpackedAddress);
+                        disks.block(frame.disk(i), first + n, unpackedAddress);
                     }
                 }
             }
+        }
+    }
+
+    private void clear(int first, int run) {
+        for (int number = first; number < first + run; number++) {
+            // Reading is cheaper than making a page of our own that is zero already.
+            if (!Pages.isZero(memory.page(number))) {
+                Pages.clear(memory.page(number));
+            }
+        }
+    }
+
+    private void copy(int source, int from, int first, int run) {
+        if (source != 0) {
+            put(sources.get(source).page(from), first, run);
+            return;
+        }
+        // One by one, since a page may be copied from the one before it.
+        for (int n = 0; n < run; n++) {
+            if (from != first) {
+                put(memory.page(from + n), first + n, 1);
+            }
+        }
+    }
+
+    private void put(long from, int first, int run) {
+        long bytes = (long) run * Pages.SIZE;
+        long done = 0;
+        while (file >= 0 && done < bytes) {
+            done += Libc.check(
+                    Libc.C.pwrite(file, from + done, bytes - done, (long) first * Pages.SIZE + done),
+                    "writing the guest's memory");
+        }
+        if (file < 0) {
+            UnsafeApi.copyMemory(from, memory.page(first), bytes);
         }
     }
 

@@ -337,16 +337,17 @@ public final class PageEncoder implements AutoCloseable {
         }
         int flags = 0;
         int length = decided * Pages.SIZE;
+        int offset = frame.dataOffset(entries);
+        long inFrame = frame.address() + offset;
         ByteBuffer from = staging;
         long fromAddress = stagingAddress;
         if (compression != PageCompression.NONE && pays(packedLength(), length)) {
             flags |= PageFrameFlyweight.FLAG_LINES;
-            length = pack();
             from = packed;
-            fromAddress = packedAddress;
+            fromAddress = zstd == null ? inFrame : packedAddress;
+            length = pack(fromAddress);
         }
         int rawLength = length;
-        int offset = frame.dataOffset(entries);
         if (zstd != null && length > 0) {
             int compressed = zstd.compressDirectByteBuffer(
                     frame.bytes(), offset, (int) Zstd.compressBound(length), from, 0, length);
@@ -355,8 +356,8 @@ public final class PageEncoder implements AutoCloseable {
                 length = compressed;
             }
         }
-        if ((flags & PageFrameFlyweight.FLAG_ZSTD) == 0) {
-            UnsafeApi.copyMemory(fromAddress, frame.address() + offset, length);
+        if ((flags & PageFrameFlyweight.FLAG_ZSTD) == 0 && fromAddress != inFrame) {
+            UnsafeApi.copyMemory(fromAddress, inFrame, length);
         }
         send(frame.seal(PageFrameFlyweight.TYPE_PAGES, flags, sequence, entries, length, rawLength));
         entries = 0;
@@ -376,10 +377,10 @@ public final class PageEncoder implements AutoCloseable {
         return length;
     }
 
-    private int pack() {
+    private int pack(long to) {
         int length = 0;
         for (int i = 0; i < decided; i++) {
-            length += LinePacking.pack(stagingAddress + (long) i * Pages.SIZE, masks[i], packedAddress + length);
+            length += LinePacking.pack(stagingAddress + (long) i * Pages.SIZE, masks[i], to + length);
         }
         return length;
     }

@@ -55,7 +55,8 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             PageRange memory = PageRange.of(machine.memory());
             BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
-            for (String file : known) {
+            applier.writesTo(machine.memory().file());
+for (String file : known) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
             }
         } catch (IOException | RuntimeException e) {

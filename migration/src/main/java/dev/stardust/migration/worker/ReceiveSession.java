@@ -1,5 +1,10 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.TimeUnit;
+import org.agrona.UnsafeApi;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -17,7 +22,9 @@ import org.agrona.concurrent.IdleStrategy;
 
 /** The target's end of one stream: a thread that applies what comes and ends when the machine is held, or never will. */
 final class ReceiveSession {
-    private static final int FRAGMENTS_PER_POLL = 64;
+    private static final int FRAGMENTS_PER_POLL = 256;
+private static final int START_LOOKS = 20;
+private static final long START_LOOK_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final HostedMachine vm;
     private final LocalMachine machine;
@@ -73,9 +80,32 @@ final class ReceiveSession {
     private void run() {
         try (SessionParts resources = new SessionParts()) {
             hold(resources);
-            held.complete(null);
+            if (held.complete(null)) {
+                awaitStart();
+                mapPages();
+            }
         } finally {
             ended.complete(null);
+        }
+    }
+
+    /** What is left to do here would take processors from the commit, for which the guest stands still. */
+    private void awaitStart() {
+        for (int look = 0; look < START_LOOKS && !stopped && machine.statusNow().phase() == Phase.PAUSED; look++) {
+            LockSupport.parkNanos(START_LOOK_NS);
+        }
+    }
+
+    /** Only pages that a process maps are counted as the VM's. */
+    private void mapPages() {
+        GuestMemory memory = machine.memory();
+        if (memory.file() < 0 || stopped) {
+            return;
+        }
+        DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
+        memory.addTouched(pages);
+        for (long page = pages.nextSet(0); page >= 0 && !stopped; page = pages.nextSet(page + 1)) {
+            UnsafeApi.getByteVolatile(null, memory.address() + (page << DirtyBitmap.PAGE_SHIFT));
         }
     }
 

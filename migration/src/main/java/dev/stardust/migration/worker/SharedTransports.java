@@ -54,7 +54,7 @@ final class SharedTransports {
         Key key = new Key(folder, endpoint);
         Shared shared = open.get(key);
         if (shared == null) {
-            shared = new Shared(StreamTransport.connect(folder, endpoint));
+            shared = new Shared(StreamTransport.connectBriefly(folder, endpoint));
             open.put(key, shared);
         }
         shared.users++;

@@ -1,0 +1,33 @@
+package dev.stardust.cluster.stream;
+
+import org.agrona.concurrent.IdleStrategy;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.TimeUnit;
+/** For the driver's helper, which opens files and looks up names: it rests until it is woken. Aeron's own way costs 3% of a core. */
+final class HelperIdle implements IdleStrategy {
+
+    private volatile Thread helper;
+
+    /** There may be something to do. For any thread. */
+    void wake() {
+        LockSupport.unpark(helper);
+    }
+
+    @Override
+    public void idle(int workCount) {
+        if (workCount == 0) {
+            idle();
+        }
+    }
+
+    @Override
+    public void idle() {
+        helper = Thread.currentThread();
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(StreamIdle.REST_MS));
+    }
+
+    @Override
+    public void reset() {
+        // Every rest is as long.
+    }
+}
