@@ -114,8 +114,8 @@ class UpkeepTest {
 
         long unknown = sent("there", "node-2");
         assertTrue(unknown > 16 << 20, "sent " + unknown);
+        assertTrue(sent("like", "node-2") < unknown / 10, "the equal pages of a VM that runs there");
         assertTrue(sent("there", "node-1") < unknown / 10, "its own older copy");
-        assertTrue(sent("like", "node-2") < unknown / 10, "another VM's equal pages");
         assertTrue(sent("apart", "node-2") > 16 << 20, "a strict VM gets nothing of others");
         operator.out("deployment rm --force moves");
         operator.with("deploy", file("moves", "", "name: apart, isolation: strict" + filled + " rate_mibs=0"))

@@ -1,5 +1,7 @@
 package dev.stardust.cluster.stream;
 
+import io.aeron.protocol.HeaderFlyweight;
+import io.aeron.protocol.SetupFlyweight;
 import java.nio.ByteBuffer;
 import java.io.IOException;
 import org.slf4j.Logger;
@@ -18,6 +20,8 @@ final class BatchingSender extends SendChannelEndpoint {
 
     private final SocketOptions options;
     private final int datagramBytes;
+private final int batchBytes;
+private final SetupFlyweight setup = new SetupFlyweight();
     private UdpOffload offload;
     private boolean cuts;
 
@@ -25,6 +29,7 @@ final class BatchingSender extends SendChannelEndpoint {
         super(channel, status, context);
         this.options = options;
         datagramBytes = context.mtuLength();
+batchBytes = datagramBytes * Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.MAX_MTU_BYTES / datagramBytes);
     }
 
     @Override
@@ -42,8 +47,7 @@ final class BatchingSender extends SendChannelEndpoint {
             Field atOnce = NetworkPublication.class.getDeclaredField("mtuLength");
             atOnce.setAccessible(true);
             if (cuts && atOnce.getInt(publication) == datagramBytes) {
-                int datagrams = Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.MAX_MTU_BYTES / datagramBytes);
-                atOnce.setInt(publication, datagrams * datagramBytes);
+                atOnce.setInt(publication, batchBytes);
             }
         } catch (ReflectiveOperationException e) {
             LOG.info("datagrams go one by one: {}", e.toString());
@@ -56,6 +60,7 @@ final class BatchingSender extends SendChannelEndpoint {
         int from = frames.position();
         int to = frames.limit();
         if (to - from <= datagramBytes) {
+            tellDatagramSize(frames);
             return super.send(frames);
         }
         int at = from;
@@ -69,13 +74,23 @@ final class BatchingSender extends SendChannelEndpoint {
         return at - from;
     }
 
+    /** A receiver refuses a stream whose datagrams are said to be larger than its buffers. */
+    private void tellDatagramSize(ByteBuffer frame) {
+        if (frame.remaining() == SetupFlyweight.HEADER_LENGTH) {
+            setup.wrap(frame, frame.position(), SetupFlyweight.HEADER_LENGTH);
+            if (setup.headerType() == HeaderFlyweight.HDR_TYPE_SETUP && setup.mtuLength() == batchBytes) {
+                setup.mtuLength(datagramBytes);
+            }
+        }
+    }
+
     private int sendSome(ByteBuffer frames, int at, int to) {
         int one = Datagrams.end(frames, at, to, datagramBytes);
         // A stream that was asked for larger frames has them go whole.
         if (offload.cutAt(cuts && one - at <= datagramBytes ? datagramBytes : 0) && cuts && one - at == datagramBytes) {
             int end = Datagrams.batchEnd(frames, at, to, datagramBytes);
             try {
-                return sendDatagramChannel.write(frames.limit(end).position(at));
+                return sendDatagramChannel.isConnected() ? sendDatagramChannel.write(frames.limit(end).position(at)) : 0;
             } catch (PortUnreachableException e) {
                 return 0;
             } catch (IOException e) {

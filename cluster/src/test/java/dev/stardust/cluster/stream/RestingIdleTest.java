@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class RestingIdleTest {
     private static final long REST_NS = TimeUnit.MILLISECONDS.toNanos(StreamIdle.REST_MS);
 
-    private final RestingIdle idle = new RestingIdle(1);
+    private final RestingIdle idle = new RestingIdle(1, () -> {});
 
     /** The shortest of some waits: a busy machine only lengthens them. */
     private long shortestNs() {

@@ -1,5 +1,7 @@
 package dev.stardust.migration.actor;
 
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -347,8 +349,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                                     ? new Event.TxnDone(e.txn().requestId(), result.applied(), result.revision())
                                     : new Event.TxnUnknown(e.txn().requestId())));
         } else if (effect instanceof Effect.ReadRegistry e) {
-            registry.current()
-                    .whenComplete((state, failure) -> later(
+            read(run, e).whenComplete((state, failure) -> later(
                             run,
                             failure == null
                                     ? new Event.RegistryRead(e.readId(), state.get(e.key()))
@@ -371,6 +372,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         } else if (effect instanceof Effect.Finished e) {
             finish(run, e);
         }
+    }
+
+    /** An attempt opens with two reads. The first has brought this node's copy up to date, and its transactions check what both saw. */
+    private CompletionStage<RegistryState> read(Run run, Effect.ReadRegistry read) {
+        return run.core.phase() == MigrationPhase.OPENING && read.readId() == 2
+                ? CompletableFuture.completedStage(registry.now())
+                : registry.current();
     }
 
     private void command(Run run, WorkerCommand command) {

@@ -58,7 +58,10 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     CompletionStage<String> receive(
             ResolvedSpec vm, RemoteMachine machine, Function<List<String>, CompletionStage<String>> open) {
         Path folder = folder(machine);
-        return patiently(vm.name(), folder, NONE, () -> offer(vm, folder))
+        return left.borrowFor(vm)
+                .toCompletableFuture()
+                .completeOnTimeout(null, PATIENCE_S, TimeUnit.SECONDS)
+                .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder)))
                 .thenCompose(offer -> open.apply(offer.files())
                         .whenCompleteAsync((session, failure) -> delete(folder), blocking)
                         .thenApply(session -> offer.index() == null

@@ -33,7 +33,7 @@ final class MigrationRoutes {
     private static final Duration LOOK_EVERY = Duration.ofMillis(100);
 
     /** Until the last round; who waits for the end is to hear of it at once. */
-    private static final Duration LOOK_IN_ROUNDS = Duration.ofMillis(50);
+    private static final Duration LOOK_IN_ROUNDS = Duration.ofMillis(100);
 
     private static final Duration LOOK_AT_END = Duration.ofMillis(10);
     private static final int UNANSWERED_LIMIT = 300;

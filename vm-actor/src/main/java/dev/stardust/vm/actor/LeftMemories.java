@@ -1,5 +1,10 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.Daemons;
+import java.util.Optional;
+import java.util.concurrent.ScheduledExecutorService;
+import java.io.UncheckedIOException;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Entry;
@@ -36,11 +41,14 @@ import org.slf4j.LoggerFactory;
 public final class LeftMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
     private static final Duration LIFE = Duration.ofDays(1);
-    private static final long LOOK_EVERY_MIN = 1;
+    private static final long LOOK_EVERY_MS = 60_000;
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
     /** A migration is not over before its copy is written. */
     private static final int LARGEST_MIB = 4096;
+
+    /** To copy more of a running VM would take longer than it spares. */
+    private static final int LARGEST_RUNNING_MIB = 1024;
 
     /** They take at most this part of the room that is free. */
     private static final int PART = 10;
@@ -54,7 +62,8 @@ public final class LeftMemories implements AutoCloseable {
     private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
-    private volatile boolean closed;
+private final ScheduledExecutorService tidier = Daemons.one("left-memories");
+    
 
     /** Those of the host with that data folder. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
@@ -62,7 +71,13 @@ public final class LeftMemories implements AutoCloseable {
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;
-        tidyLater();
+        Daemons.every(tidier, LOOK_EVERY_MS, "deleting the memory of VMs that have moved", () -> {
+            try {
+                tidy();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
     }
 
     /** Tells VMs that start the same system. */
@@ -89,7 +104,7 @@ public final class LeftMemories implements AutoCloseable {
                         .orElse(0L) + ".";
     }
 
-    /** Keeps that of a machine that stands still for good, if there is room. Never fails. */
+    /** Keeps that of a machine, if there is room; of one that runs it is of no one moment. Never fails. */
     public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
         return host.get(() -> !hasSecrets(vm) && vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= room())
@@ -101,6 +116,33 @@ public final class LeftMemories implements AutoCloseable {
                     LOG.info("the memory of VM {} is not kept for its way back: {}", vm.name(), Causes.text(failure));
                     return null;
                 });
+    }
+
+    /** Where nothing has been left for a VM that is to come here, keeps the memory of one of its sort that runs here. Never fails. */
+    public CompletionStage<?> borrowFor(ResolvedSpec vm) {
+        return host.get(() -> lender(vm))
+                .thenCompose(lender -> lender.flatMap(spec -> host.machine(spec.name()).<CompletionStage<?>>map(machine -> keep(spec, machine)))
+                        .orElseGet(() -> CompletableFuture.completedStage(null))
+                        .thenAccept(kept -> {}))
+                .exceptionally(failure -> null);
+    }
+
+    private Optional<ResolvedSpec> lender(ResolvedSpec vm) throws IOException {
+        String sort = sort(vm);
+        if (sort.equals(ALONE) || Files.exists(file(vm)) || !ofSort(sort).isEmpty()) {
+            return Optional.empty();
+        }
+        return catalog.now().vms().values().stream()
+                .map(VmEntry::spec)
+                .filter(other -> host.machine(other.name()).filter(machine -> machine.tag().isEmpty()).isPresent())
+                .filter(other -> other.memoryMib() <= LARGEST_RUNNING_MIB && sort(other).equals(sort))
+                .findFirst();
+    }
+
+    private List<Path> ofSort(String sort) throws IOException {
+        return sort.equals(ALONE)
+                ? List.of()
+                : newestFirst().stream().filter(file -> file.getFileName().toString().endsWith("." + sort)).limit(MOST_OF_OTHERS).toList();
     }
 
     private synchronized Path enter(Path written, ResolvedSpec vm) throws IOException {
@@ -133,12 +175,9 @@ public final class LeftMemories implements AutoCloseable {
         if (Files.exists(own)) {
             return List.of(Files.createLink(links.resolve("own"), own));
         }
-        String sort = sort(vm);
         List<Path> found = new ArrayList<>();
-        for (Path other : sort.equals(ALONE) ? List.<Path>of() : newestFirst()) {
-            if (found.size() < MOST_OF_OTHERS && other.getFileName().toString().endsWith("." + sort)) {
-                found.add(Files.createLink(links.resolve("other-" + found.size()), other));
-            }
+        for (Path other : ofSort(sort(vm))) {
+            found.add(Files.createLink(links.resolve("other-" + found.size()), other));
         }
         if (vm.memory() == null && vm.linux() != null) {
             // Not by a link, through which its worker could write to them. They hold nothing of anybody.
@@ -176,23 +215,9 @@ public final class LeftMemories implements AutoCloseable {
         }
     }
 
-    private void tidyLater() {
-        CompletableFuture.delayedExecutor(LOOK_EVERY_MIN, TimeUnit.MINUTES).execute(() -> {
-            if (closed) {
-                return;
-            }
-            try {
-                tidy();
-            } catch (IOException | RuntimeException e) {
-                LOG.warn("memory of VMs that have moved is left in {}: {}", folder, e.toString());
-            }
-            tidyLater();
-        });
-    }
-
     /** Looks after them no more. */
     @Override
     public void close() {
-        closed = true;
+        tidier.shutdown();
     }
 }

@@ -532,6 +532,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         spares.close();
     }
 
+    Optional<RemoteMachine> machine(String vm) {
+        return workers.machine(vm);
+    }
+
     HostVolumes volumes() {
         return disks.volumes();
     }

@@ -39,7 +39,7 @@ public final class BaseExport {
     /** Lets go of what these took, once the guest runs again. */
     public static final String DONE = "base.done";
 
-    /** Writes those pages of a guest that stands still into the {@code folder} which are not its base's; the rest are holes. */
+    /** Writes those pages of a guest into the {@code folder} which are not its base's; the rest are holes. */
     public static final String OWN = "base.own";
 
     /** Says to {@link #OP} that RAM is not wanted; a worker of an older version writes it all the same. */
