@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.hypervisor.libc.JvmOptions;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -160,7 +161,8 @@ class PortableStateTest {
                         "../hypervisor-native/src/test/resources/guests/multiboot1.S"));
         Path one = Files.writeString(folder.resolve("module one"), "the first module");
         Path two = Files.writeString(folder.resolve("two"), "the second module");
-        for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
+        String bundle = folder.resolve("multi.smolmachine").toString();
+for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
             pair.cli()
                     .run(
                             "run",
@@ -179,7 +181,14 @@ class PortableStateTest {
             String log = pair.log("multi");
             assertTrue(
                     log.matches("(?s).*fast, please.*the first module.*the second module.*"), hypervisor + ": " + log);
+            pair.cli().run(JvmOptions.ofNative(), "pack", "multi", "-o", bundle).ok();
             pair.remove("multi");
         }
+
+        Files.delete(one);
+        pair.cli().run(JvmOptions.ofNative(), "run", bundle, "--name", "packed").ok();
+        pair.awaitState("packed", "ended");
+        assertTrue(pair.log("packed").contains("the first module"), "a bundle brings its kernel and modules");
+        pair.remove("packed");
     }
 }

@@ -77,7 +77,6 @@ final class BundleRoutes {
 
     private CompletionStage<Contents> pack(Bundles.Pack request) {
         Member member = node.get();
-        boolean disksAlone = Boolean.FALSE.equals(request.memory());
         return member.catalog().current().thenCompose(picture -> {
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
             if (snapshot == null && !picture.vms().containsKey(request.of())) {
@@ -86,18 +85,23 @@ final class BundleRoutes {
                         "there is neither a VM nor a snapshot " + request.of()
                                 + ": see 'stardust ps' and 'stardust snapshot ls'");
             }
-            if (snapshot != null) {
-                return CompletableFuture.completedStage(
-                        contents(request, snapshot.whole(request.of()), snapshot.made()));
-            }
-            ResolvedSpec now = picture.vms().get(request.of()).spec();
-            PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
-            String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
-            // Disks alone are to be whole without the memory that goes with them.
-            return member.snapshots()
-                    .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
-                    .thenApply(saved -> contents(request, saved.spec(), made));
+            ResolvedSpec vm = snapshot != null ? snapshot.whole(request.of()) : picture.vms().get(request.of()).spec();
+            return member.withFiles(() -> new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
+                    .thenCompose(stored -> snapshot != null
+                            ? CompletableFuture.completedStage(contents(request, stored, snapshot.made()))
+                            : packNow(request, picture, stored));
         });
+    }
+
+    private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
+        boolean disksAlone = Boolean.FALSE.equals(request.memory());
+        PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
+        String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
+        // Disks alone are to be whole without the memory that goes with them.
+        return node.get()
+                .snapshots()
+                .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
+                .thenApply(saved -> contents(request, saved.spec().withBoot(now.boot()), made));
     }
 
     private static Contents contents(Bundles.Pack request, ResolvedSpec saved, String made) {

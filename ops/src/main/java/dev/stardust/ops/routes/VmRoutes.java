@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.DeviceReport;
@@ -106,7 +107,7 @@ final class VmRoutes {
         if (spec.linux() == null) {
             return spec.boot().kernel() == null
                     ? "built-in test guest"
-                    : spec.boot().kernel();
+                    : bootFile(spec.boot().kernel());
         }
         String manifest = spec.linux().kernel().manifest();
         return picture.kernels().byName().entrySet().stream()
@@ -114,6 +115,10 @@ final class VmRoutes {
                 .map(kernel -> kernel.getKey() + " (Linux " + kernel.getValue().version() + ")")
                 .findFirst()
                 .orElse("the Linux of its image");
+    }
+
+    private static String bootFile(String file) {
+        return StoredBootFile.named(file).isPresent() ? "the one in its bundle" : file;
     }
 
     private static String image(Picture picture, String manifest) {
@@ -133,7 +138,7 @@ final class VmRoutes {
         Workload workload = spec.workload();
         return new Made(
                 kernel(picture, spec),
-                spec.boot().initrd() == null ? "" : spec.boot().initrd(),
+                spec.boot().initrd() == null ? "" : bootFile(spec.boot().initrd()),
                 spec.boot().args(),
                 workload == null ? null : String.join(" ", workload.command()),
                 workload == null ? null : workload.terminal(),

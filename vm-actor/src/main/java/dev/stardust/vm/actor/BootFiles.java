@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.StoredBootFile;
+import java.util.Optional;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
@@ -97,7 +99,14 @@ final class BootFiles {
                 .withArgs(found.commandLine());
     }
 
-    private static String copied(String what, String file, Path folder) throws IOException {
+    private String copied(String what, String file, Path folder) throws IOException {
+        Optional<StoredBootFile> stored = StoredBootFile.named(file);
+        if (stored.isPresent()) {
+            Path copy = folder.resolve(what);
+            Files.deleteIfExists(copy);
+            chunks.copy(ChunkId.ofHex(stored.get().manifest()), copy);
+            return copy.toString();
+        }
         Path source = Path.of(file);
         if (!Files.isReadable(source) || !Files.isRegularFile(source)) {
             throw new IOException(what + " " + file + " cannot be read on this host: "

@@ -102,6 +102,9 @@ public final class FirstReads {
                     .filter(Objects::nonNull)
                     .forEach(file -> prefetch(ChunkId.ofHex(file.manifest()), null));
         }
+        if (vm.base() == null) {
+            vm.boot().storedFiles().forEach(file -> prefetch(ChunkId.ofHex(file.manifest()), null));
+        }
         for (ResolvedSpec.Disk disk : vm.disks()) {
             ChunkId root = ChunkId.ofHex(disk.manifest());
             registry.now().get(key(root)).ifPresent(known -> prefetch(root, ChunkId.ofHex(known.value())));

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.KernelKind;
@@ -96,10 +97,14 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
         if (boot.kernel() == null || boot.protocol() == BootSpec.Protocol.LINUX) {
             return boot.kernel() != null;
         }
+        return StoredBootFile.named(boot.kernel()).map(StoredBootFile::linux).orElseGet(() -> isLinux(Path.of(boot.kernel())));
+    }
+
+    /** Whether a file is a Linux; not if it is no kernel at all, which whoever starts it will tell. */
+    public static boolean isLinux(Path kernel) {
         try {
-            return KernelKind.of(Path.of(boot.kernel())).stream().anyMatch(kind -> kind.startsWith("Linux"));
+            return KernelKind.of(kernel).stream().anyMatch(kind -> kind.startsWith("Linux"));
         } catch (BootException e) {
-            // Whoever starts it will tell.
             return false;
         }
     }

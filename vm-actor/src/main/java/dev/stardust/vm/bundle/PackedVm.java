@@ -1,5 +1,7 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.spec.Boot;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -39,13 +41,17 @@ import java.util.stream.Stream;
 public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants) {
     private static final int MOST_CPUS = 32;
     private static final int MOST_DISKS = 8;
+
+/** A kernel, an initrd and modules. */
+private static final int MOST_BOOT_FILES = 2 + Boot.MOST_MODULES;
+
     private static final int MOST_NETWORKS = 4;
     private static final int LEAST_MIB = 8;
     private static final int MOST_WAIT_S = 24 * 3600;
     private static final Pattern HOST_NAME = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9_])?");
 
     /** Kernels, their initrds and modules are files of hosts before they are anything else. */
-    private static final long MOST_BOOT_BYTES = 1 << 30;
+    public static final long MOST_BOOT_BYTES = 1 << 30;
 
     private static final long MOST_STATE_BYTES = 15 << 20;
 
@@ -97,13 +103,11 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
      * @throws ClusterException REFUSED that says what it has of its host
      */
     public static PackedVm of(ResolvedSpec saved, String made, boolean disksAlone) {
-        if (saved.boot().kernel() != null
-                || saved.boot().initrd() != null
-                || !saved.boot().modules().isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + saved.name() + " starts a kernel that is a file of its host ("
-                            + saved.boot().kernel() + "): only VMs of images are packed, see 'stardust kernel import'");
+        for (String file : saved.boot().files()) {
+            if (StoredBootFile.named(file).isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED, "VM " + saved.name() + " starts from a file of a host (" + file + ")");
+            }
         }
         saved.withFolders(List.of()).requireSavable();
         for (VolumeMount volume : saved.extras().volumes()) {
@@ -226,7 +230,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                         && isWait(health.timeoutS())
                         && health.retries() >= 1));
         require(vm.disks().size() <= MOST_DISKS && vm.networks().size() <= MOST_NETWORKS);
-        vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
+        require(vm.boot().files().size() <= MOST_BOOT_FILES);
+vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
         requireOwnVolumes();
@@ -281,7 +286,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                     .filter(Objects::nonNull)
                     .forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
         }
-        if (hasMemory()) {
+        vm.boot().storedFiles().forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
+if (hasMemory()) {
             if (vm.hypervisor() == Hypervisor.QEMU) {
                 all.add(new Part(vm.state(), MOST_STATE_BYTES));
             }

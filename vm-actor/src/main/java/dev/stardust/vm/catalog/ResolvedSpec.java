@@ -412,6 +412,11 @@ public record ResolvedSpec(
                 self);
     }
 
+    /** The same that starts that. */
+    public ResolvedSpec withBoot(Boot other) {
+        return new ResolvedSpec(name, memoryMib, cpus, other, disks, networks, extras, base, memory, state, strict, spread, hypervisor, linux, workload, itself);
+    }
+
     /** The same with networks as a host has made them, addresses and all. */
     public ResolvedSpec withNetworks(List<Nic> made) {
         return with(made, extras, hypervisor);

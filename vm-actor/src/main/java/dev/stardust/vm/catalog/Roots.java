@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.Boot;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
@@ -85,6 +86,7 @@ public final class Roots {
             add(snapshot.spec(), who);
         } else if (value instanceof BaseEntry base) {
             add(base.disks(), base.linux(), who);
+add(base.boot(), who);
             state(base.memory(), base.state(), base.hypervisor(), who);
         } else if (value instanceof ImageEntry image) {
             manifest(image.manifest(), who);
@@ -112,7 +114,12 @@ public final class Roots {
         add(vm.disks(), vm.linux(), who);
         state(vm.memory(), vm.state(), vm.hypervisor(), who);
         manifest(vm.extras().cd(), who);
+add(vm.boot(), who);
         vm.extras().volumes().forEach(volume -> manifest(volume.content(), who));
+    }
+
+    private void add(Boot boot, String who) {
+        boot.storedFiles().forEach(file -> manifest(file.manifest(), who));
     }
 
     private void add(List<ResolvedSpec.Disk> disks, ImageLinux linux, String who) {

@@ -1,5 +1,8 @@
 package dev.stardust.vm.spec;
 
+import java.util.Objects;
+import java.util.stream.Stream;
+import java.util.function.UnaryOperator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.boot.BootModule;
 import dev.stardust.hypervisor.boot.BootSpec;
@@ -7,7 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What a VM starts. The files are on the hosts.
+ * What a VM starts. The files are on the hosts, or are {@link StoredBootFile}s.
  *
  * @param kernel absolute path of a kernel, or null for what is in the CD drive, or without one the built-in test guest
  * @param initrd absolute path of an initial RAM disk, or null
@@ -26,7 +29,10 @@ public record Boot(
     /** A file by its absolute path, and the words that the kernel gets with it. */
     public record Loaded(String path, String args) {}
 
-    /** The built-in test guest without words. */
+    /** No VM has more modules. */
+public static final int MOST_MODULES = 16;
+
+/** The built-in test guest without words. */
     public static final Boot TEST_GUEST = of(null, "");
 
     /** A kernel started in the way that its file asks for. */
@@ -53,6 +59,22 @@ public record Boot(
     /** The same from other files. */
     public Boot withFiles(String kernelFile, String initrdFile) {
         return new Boot(kernelFile, initrdFile, args, protocol, isoEntry, modules);
+    }
+
+    /** Kernel, initrd and modules, as far as it names them. */
+    public List<String> files() {
+        return Stream.concat(Stream.of(kernel, initrd), modules.stream().map(Loaded::path)).filter(Objects::nonNull).toList();
+    }
+
+    /** Those of its files that are on no host. */
+    public List<StoredBootFile> storedFiles() {
+        return files().stream().flatMap(file -> StoredBootFile.named(file).stream()).toList();
+    }
+
+    /** The same with another name for each of its files. */
+    public Boot renamed(UnaryOperator<String> name) {
+        return withFiles(kernel == null ? null : name.apply(kernel), initrd == null ? null : name.apply(initrd))
+                .withModules(modules.stream().map(module -> new Loaded(name.apply(module.path()), module.args())).toList());
     }
 
     /** The same with words before its own on the command line. */

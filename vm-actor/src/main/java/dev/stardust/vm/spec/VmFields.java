@@ -31,7 +31,7 @@ final class VmFields {
     private static final int MAX_NAME_LENGTH = 40;
     private static final int MAX_COUNT = 1_000;
     private static final int MAX_DISKS = 8;
-    private static final int MAX_MODULES = 16;
+    
 
     /** What a writable disk has at most. */
     private static final int MOST_DISK_MIB = 4 << 20;
@@ -201,7 +201,7 @@ final class VmFields {
 
     private static List<Boot.Loaded> modules(FieldReader in) {
         List<Boot.Loaded> modules = new ArrayList<>();
-        for (Node node : in.list("modules", MAX_MODULES)) {
+        for (Node node : in.list("modules", Boot.MOST_MODULES)) {
             FieldReader module = new FieldReader(in.errors(), in.path("modules[" + modules.size() + "]"), node);
             modules.add(new Boot.Loaded(
                     module.requiredText("path", PATH, "the absolute path of a file on the hosts"),

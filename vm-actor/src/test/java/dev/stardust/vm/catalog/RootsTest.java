@@ -1,5 +1,9 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.StoredBootFile;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -42,5 +46,13 @@ class RootsTest {
                         },
                         id -> {}));
         assertTrue(stopped.getMessage().contains("images/lost"), stopped.getMessage());
+    }
+
+    @Test
+    void aKernelThatCameInABundleIsNeeded() {
+        Boot boot = Boot.of(new StoredBootFile("cd".repeat(ChunkId.BYTES), false).name(), "");
+        roots.add(new ResolvedSpec("web", 64, Cpus.ONE, boot, List.of(), List.of(), Extras.NONE, null, null, null, false, null), "vms/web");
+        IOException stopped = assertThrows(IOException.class, () -> roots.forEach(id -> { throw new ChunkMissingException(id); }, id -> {}));
+        assertTrue(stopped.getMessage().contains("vms/web"), stopped.getMessage());
     }
 }
