@@ -16,9 +16,16 @@ final class RestingIdle implements IdleStrategy {
     /** Naps that a piece of work takes back. The driver's own timers are work too, now and then. */
     private static final int NAPS_OF_WORK = 20;
 
+    /** More is to come after so many bytes at once, as the last round of a migration, for which a guest stands still. */
+    private static final int BULK_BYTES = 16 << 10;
+
+    private static final int ALERT_NAPS = 200;
+    
+
     private final IdleStrategy napping;
 private final Runnable afterCommands;
     private int naps;
+private int alert;
 
     /**
      * Waits.
@@ -34,9 +41,12 @@ private final Runnable afterCommands;
     @Override
     public void idle(int workCount) {
         if (workCount > 0) {
-            // Of datagrams Aeron counts the bytes.
-            if (workCount % FrameDescriptor.FRAME_ALIGNMENT != 0) {
+            // Of datagrams Aeron counts the bytes; amid many of them its other work is their receipts.
+            if (alert == 0 && workCount % FrameDescriptor.FRAME_ALIGNMENT != 0) {
                 afterCommands.run();
+            }
+            if (workCount >= BULK_BYTES) {
+                alert = ALERT_NAPS;
             }
             reset();
         } else {
@@ -46,7 +56,10 @@ private final Runnable afterCommands;
 
     @Override
     public void idle() {
-        if (naps < NAPS) {
+        if (alert > 0) {
+            alert--;
+            LockSupport.parkNanos(StreamIdle.ALERT_NAP_NS);
+        } else if (naps < NAPS) {
             naps++;
             napping.idle();
         } else {

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import org.agrona.concurrent.SleepingIdleStrategy;
 import java.util.concurrent.TimeUnit;
 import org.agrona.concurrent.BackoffIdleStrategy;
 import org.agrona.concurrent.IdleStrategy;
@@ -16,6 +17,9 @@ public final class StreamIdle {
     private static final long YIELDS = 1;
     private static final long SHORTEST_NAP_US = 20;
 
+/** Of a thread that knows that work is about to come. */
+static final long ALERT_NAP_NS = TimeUnit.MICROSECONDS.toNanos(100);
+
     private StreamIdle() {}
 
     /** For one waiting thread. */
@@ -25,5 +29,10 @@ public final class StreamIdle {
                 YIELDS,
                 TimeUnit.MICROSECONDS.toNanos(SHORTEST_NAP_US),
                 TimeUnit.MILLISECONDS.toNanos(longestNapMs));
+    }
+
+    /** For a thread that passes a guest's memory on: too short to add to its pause, long enough for some datagrams to gather. */
+    public static IdleStrategy alert() {
+        return new SleepingIdleStrategy(ALERT_NAP_NS);
     }
 }

@@ -136,7 +136,7 @@ private static final long START_LOOK_NS = TimeUnit.MILLISECONDS.toNanos(50);
     }
 
     private void receive(IncomingGuest guest) {
-        IdleStrategy idle = StreamIdle.napping(1);
+        IdleStrategy idle = StreamIdle.alert();
         while (!receiver.ended()) {
             if (stopped) {
                 throw new CancellationException("the machine is being destroyed");

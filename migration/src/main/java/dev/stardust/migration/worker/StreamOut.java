@@ -32,7 +32,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     private static final DirectBuffer NOTHING = new UnsafeBuffer(new byte[0]);
 
     private final StreamSender sender;
-    private final IdleStrategy idle = StreamIdle.napping(1);
+    private final IdleStrategy idle = StreamIdle.alert();
     private volatile boolean cancelled;
 
     private byte kind;
