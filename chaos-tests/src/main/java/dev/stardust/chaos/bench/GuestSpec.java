@@ -28,8 +28,8 @@ final class GuestSpec {
 
     /** One that is not busy has as much memory filled, and only watches the time. */
     static String commandLine(long seed, boolean busy) {
-        return "fill_mib=96 ws_mib=32 " + (busy ? "rate_mibs=100 disk_kibs=256" : "rate_mibs=0") + " random_pct=50 hb_ms="
-                + HEARTBEAT_MS + " tick_us=1000 seed=" + seed;
+        return "fill_mib=96 ws_mib=32 " + (busy ? "rate_mibs=100 disk_kibs=256" : "rate_mibs=0")
+                + " random_pct=50 hb_ms=" + HEARTBEAT_MS + " tick_us=1000 seed=" + seed;
     }
 
     /** Copies the test guest out of the class path. */

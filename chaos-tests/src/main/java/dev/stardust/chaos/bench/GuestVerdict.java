@@ -55,7 +55,7 @@ record GuestVerdict(long gapUs, long idleGapUs, String wrong) {
             return "the guest counts " + last.errors() + " errors";
         }
         // An idle guest has never read one.
-if (at.diskChecked() > 0 && last.diskChecked() <= at.diskChecked()) {
+        if (at.diskChecked() > 0 && last.diskChecked() <= at.diskChecked()) {
             return "no disk block was read back since";
         }
         return "";

@@ -1,11 +1,10 @@
 package dev.stardust.chaos.bench;
 
-import java.util.regex.Pattern;
-import dev.stardust.chaos.bench.StardustContender.Known;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.MigrateBench.Result;
+import dev.stardust.chaos.bench.StardustContender.Known;
 import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.report.GuestRunner;
@@ -19,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -57,7 +57,11 @@ final class MigratePart implements Callable<Integer> {
             description = "QEMU's downtime-limit (default 20)")
     private int downtimeMs;
 
-    @Option(names = "--rows", paramLabel = "REGEX", defaultValue = ".", description = "only the rows whose names have a match")
+    @Option(
+            names = "--rows",
+            paramLabel = "REGEX",
+            defaultValue = ".",
+            description = "only the rows whose names have a match")
     private Pattern rows;
 
     @Spec
@@ -142,7 +146,7 @@ final class MigratePart implements Callable<Integer> {
             addQemu(all, network, folder, image);
         }
         all.keySet().removeIf(contender -> !rows.matcher(contender.name()).find());
-// Last, so that guests are ended before their nodes and networks.
+        // Last, so that guests are ended before their nodes and networks.
         all.keySet().forEach(c -> teardown.add(c::end));
         return all;
     }
@@ -156,11 +160,18 @@ final class MigratePart implements Callable<Integer> {
         cluster.form(image);
         System.out.println("Saving the base that clones start from");
         cluster.saveBase();
-        all.put(new StardustContender(cluster, "Stardust, plain", Known.NOTHING, true, folder.resolve("plain")), rounds);
+        all.put(
+                new StardustContender(cluster, "Stardust, plain", Known.NOTHING, true, folder.resolve("plain")),
+                rounds);
         all.put(new StardustContender(cluster, "Stardust, clone", Known.BASE, true, folder.resolve("clone")), rounds);
-        all.put(new StardustContender(cluster, "Stardust, way back", Known.OLDER_COPY, true, folder.resolve("back")), rounds);
+        all.put(
+                new StardustContender(cluster, "Stardust, way back", Known.OLDER_COPY, true, folder.resolve("back")),
+                rounds);
         all.put(new StardustContender(cluster, "Stardust, idle", Known.NOTHING, false, folder.resolve("idle")), rounds);
-        all.put(new StardustContender(cluster, "Stardust, idle, back", Known.OLDER_COPY, false, folder.resolve("idle-back")), rounds);
+        all.put(
+                new StardustContender(
+                        cluster, "Stardust, idle, back", Known.OLDER_COPY, false, folder.resolve("idle-back")),
+                rounds);
     }
 
     private void addQemu(Map<Contender, Integer> all, Network network, Path folder, Path image) throws IOException {
@@ -168,7 +179,9 @@ final class MigratePart implements Callable<Integer> {
         int khz = Microvm.tscKhz();
         int fewer = Math.max(1, rounds / VARIANT_SHARE);
         all.put(new QemuContender("QEMU", folder.resolve("q1"), image, hosts, khz, downtimeMs, false), rounds);
-all.put(new QemuContender("QEMU, idle", folder.resolve("q4"), image, hosts, khz, downtimeMs, false).idle(), rounds);
+        all.put(
+                new QemuContender("QEMU, idle", folder.resolve("q4"), image, hosts, khz, downtimeMs, false).idle(),
+                rounds);
         all.put(
                 new QemuContender(
                         "QEMU, 300 ms allowed",

@@ -28,7 +28,7 @@ final class QemuContender implements Contender {
     private final int tscKhz;
     private final int downtimeMs;
     private final boolean multifdZstd;
-private boolean busy = true;
+    private boolean busy = true;
     private int at;
     private int starts;
     private int processes;

@@ -31,7 +31,7 @@ final class StardustContender implements Contender {
     private final StardustCluster cluster;
     private final String name;
     private final Known known;
-private final boolean busy;
+    private final boolean busy;
     private final Path kept;
     private int at;
     private int starts;
@@ -47,7 +47,7 @@ private final boolean busy;
         this.cluster = cluster;
         this.name = name;
         this.known = known;
-this.busy = busy;
+        this.busy = busy;
         this.kept = Files.createDirectories(folder).resolve("left.log");
     }
 

@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.hypervisor.libc.JvmOptions;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -162,7 +162,7 @@ class PortableStateTest {
         Path one = Files.writeString(folder.resolve("module one"), "the first module");
         Path two = Files.writeString(folder.resolve("two"), "the second module");
         String bundle = folder.resolve("multi.smolmachine").toString();
-for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
+        for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
             pair.cli()
                     .run(
                             "run",

@@ -12,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.concurrent.TimeUnit;
-import org.agrona.concurrent.SleepingMillisIdleStrategy;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,7 +58,7 @@ public final class AeronDriver implements AutoCloseable {
         try {
             Files.createDirectories(folder.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
-HelperIdle helper = new HelperIdle();
+            HelperIdle helper = new HelperIdle();
             MediaDriver driver = MediaDriver.launch(new MediaDriver.Context()
                     .aeronDirectoryName(folder.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
@@ -68,11 +67,13 @@ HelperIdle helper = new HelperIdle();
                     .sharedIdleStrategy(new RestingIdle(2, helper::wake))
                     .publicationTermBufferLength(TERM_BYTES)
                     .ipcTermBufferLength(TERM_BYTES)
-.asyncExecutorIdleStrategy(helper)
+                    .asyncExecutorIdleStrategy(helper)
                     .termBufferSparseFile(true)
                     .mtuLength(datagramBytes)
-.sendChannelEndpointSupplier((channel, status, context) -> new BatchingSender(channel, status, context, options))
-.receiveChannelEndpointSupplier((channel, dispatcher, status, context) -> new JoiningReceiver(channel, dispatcher, status, context, options))
+                    .sendChannelEndpointSupplier(
+                            (channel, status, context) -> new BatchingSender(channel, status, context, options))
+                    .receiveChannelEndpointSupplier((channel, dispatcher, status, context) ->
+                            new JoiningReceiver(channel, dispatcher, status, context, options))
                     .socketRcvbufLength(receiveBytes)
                     .socketSndbufLength(sendBufferBytes())
                     .initialWindowLength(Math.min(receiveBytes / 2, TERM_BYTES / 2))

@@ -1,18 +1,19 @@
 package dev.stardust.cluster.stream;
 
-import io.aeron.protocol.HeaderFlyweight;
-import io.aeron.protocol.SetupFlyweight;
-import java.nio.ByteBuffer;
-import java.io.IOException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import io.aeron.driver.MediaDriver;
-import java.net.PortUnreachableException;
-import java.lang.reflect.Field;
 import io.aeron.driver.NetworkPublication;
 import io.aeron.driver.media.SendChannelEndpoint;
-import org.agrona.concurrent.status.AtomicCounter;
 import io.aeron.driver.media.UdpChannel;
+import io.aeron.protocol.HeaderFlyweight;
+import io.aeron.protocol.SetupFlyweight;
+import java.io.IOException;
+import java.lang.reflect.Field;
+import java.net.PortUnreachableException;
+import java.nio.ByteBuffer;
+import org.agrona.concurrent.status.AtomicCounter;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /** Sends dozens of datagrams by one call where the kernel can. On the wire they are those that Aeron would send one by one. */
 final class BatchingSender extends SendChannelEndpoint {
 
@@ -20,8 +21,8 @@ final class BatchingSender extends SendChannelEndpoint {
 
     private final SocketOptions options;
     private final int datagramBytes;
-private final int batchBytes;
-private final SetupFlyweight setup = new SetupFlyweight();
+    private final int batchBytes;
+    private final SetupFlyweight setup = new SetupFlyweight();
     private UdpOffload offload;
     private boolean cuts;
 
@@ -29,7 +30,7 @@ private final SetupFlyweight setup = new SetupFlyweight();
         super(channel, status, context);
         this.options = options;
         datagramBytes = context.mtuLength();
-batchBytes = datagramBytes * Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.MAX_MTU_BYTES / datagramBytes);
+        batchBytes = datagramBytes * Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.MAX_MTU_BYTES / datagramBytes);
     }
 
     @Override
@@ -90,7 +91,9 @@ batchBytes = datagramBytes * Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.M
         if (offload.cutAt(cuts && one - at <= datagramBytes ? datagramBytes : 0) && cuts && one - at == datagramBytes) {
             int end = Datagrams.batchEnd(frames, at, to, datagramBytes);
             try {
-                return sendDatagramChannel.isConnected() ? sendDatagramChannel.write(frames.limit(end).position(at)) : 0;
+                return sendDatagramChannel.isConnected()
+                        ? sendDatagramChannel.write(frames.limit(end).position(at))
+                        : 0;
             } catch (PortUnreachableException e) {
                 return 0;
             } catch (IOException e) {

@@ -1,11 +1,12 @@
 package dev.stardust.cluster.stream;
 
-import org.agrona.BitUtil;
+import io.aeron.logbuffer.FrameDescriptor;
+import io.aeron.protocol.DataHeaderFlyweight;
+import io.aeron.protocol.HeaderFlyweight;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import io.aeron.logbuffer.FrameDescriptor;
-import io.aeron.protocol.HeaderFlyweight;
-import io.aeron.protocol.DataHeaderFlyweight;
+import org.agrona.BitUtil;
+
 /** Finds the borders of datagrams in a row of Aeron's frames. Those that were received are hostile. */
 final class Datagrams {
 
@@ -53,7 +54,8 @@ final class Datagrams {
     private static boolean follows(ByteBuffer frames, int last, int next) {
         return next - last >= HEADER_BYTES
                 && type(frames, last) == HeaderFlyweight.HDR_TYPE_DATA
-                && (type(frames, next) == HeaderFlyweight.HDR_TYPE_DATA || type(frames, next) == HeaderFlyweight.HDR_TYPE_PAD)
+                && (type(frames, next) == HeaderFlyweight.HDR_TYPE_DATA
+                        || type(frames, next) == HeaderFlyweight.HDR_TYPE_PAD)
                 && number(frames, last) > 0
                 && number(frames, next) > 0
                 && same(frames, last, next, DataHeaderFlyweight.SESSION_ID_FIELD_OFFSET)

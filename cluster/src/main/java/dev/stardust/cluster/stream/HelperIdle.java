@@ -1,8 +1,9 @@
 package dev.stardust.cluster.stream;
 
-import org.agrona.concurrent.IdleStrategy;
-import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.agrona.concurrent.IdleStrategy;
+
 /** For the driver's helper, which opens files and looks up names: it rests until it is woken. Aeron's own way costs 3% of a core. */
 final class HelperIdle implements IdleStrategy {
 

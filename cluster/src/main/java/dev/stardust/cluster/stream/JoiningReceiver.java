@@ -1,12 +1,13 @@
 package dev.stardust.cluster.stream;
 
-import java.nio.ByteBuffer;
-import java.net.InetSocketAddress;
-import io.aeron.driver.MediaDriver;
 import io.aeron.driver.DataPacketDispatcher;
+import io.aeron.driver.MediaDriver;
 import io.aeron.driver.media.ReceiveChannelEndpoint;
-import org.agrona.concurrent.status.AtomicCounter;
 import io.aeron.driver.media.UdpChannel;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import org.agrona.concurrent.status.AtomicCounter;
+
 /** Takes dozens of datagrams by one call where the kernel can, and gives Aeron as one packet those that follow each other. */
 final class JoiningReceiver extends ReceiveChannelEndpoint {
 
@@ -14,9 +15,9 @@ final class JoiningReceiver extends ReceiveChannelEndpoint {
     private boolean joins;
 
     /** What the kernel joined and Aeron must not: between position and limit. */
-    private final ByteBuffer rest = ByteBuffer.allocateDirect(StreamSession.MAX_MTU_BYTES).limit(0);
+    private final ByteBuffer rest =
+            ByteBuffer.allocateDirect(StreamSession.MAX_MTU_BYTES).limit(0);
 
-    
     private InetSocketAddress sender;
 
     JoiningReceiver(

@@ -20,12 +20,11 @@ final class RestingIdle implements IdleStrategy {
     private static final int BULK_BYTES = 16 << 10;
 
     private static final int ALERT_NAPS = 200;
-    
 
     private final IdleStrategy napping;
-private final Runnable afterCommands;
+    private final Runnable afterCommands;
     private int naps;
-private int alert;
+    private int alert;
 
     /**
      * Waits.

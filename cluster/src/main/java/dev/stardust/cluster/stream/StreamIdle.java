@@ -1,9 +1,9 @@
 package dev.stardust.cluster.stream;
 
-import org.agrona.concurrent.SleepingIdleStrategy;
 import java.util.concurrent.TimeUnit;
 import org.agrona.concurrent.BackoffIdleStrategy;
 import org.agrona.concurrent.IdleStrategy;
+import org.agrona.concurrent.SleepingIdleStrategy;
 
 /**
  * How the ends of streams wait for each other. They nap soon instead of spinning: on a machine whose cores are all busy,
@@ -17,8 +17,8 @@ public final class StreamIdle {
     private static final long YIELDS = 1;
     private static final long SHORTEST_NAP_US = 20;
 
-/** Of a thread that knows that work is about to come. */
-static final long ALERT_NAP_NS = TimeUnit.MICROSECONDS.toNanos(100);
+    /** Of a thread that knows that work is about to come. */
+    static final long ALERT_NAP_NS = TimeUnit.MICROSECONDS.toNanos(100);
 
     private StreamIdle() {}
 

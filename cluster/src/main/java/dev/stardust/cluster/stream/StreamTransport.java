@@ -28,19 +28,19 @@ public final class StreamTransport implements AutoCloseable {
     /** What five streams take of the disk. */
     private static final long AMPLE_BYTES = 16 << 20;
 
-private static final int BRIEF_SHARE = 5;
+    private static final int BRIEF_SHARE = 5;
 
     private final SecureRandom random = new SecureRandom();
     private final Path aeronFolder;
     private final String endpoint;
-private final long restMs;
+    private final long restMs;
     private Aeron aeron;
     private boolean closed;
     private volatile boolean seals;
     private volatile boolean reserves;
 
     private StreamTransport(Path aeronFolder, String endpoint, long restMs) {
-this.restMs = restMs;
+        this.restMs = restMs;
         this.aeronFolder = aeronFolder;
         this.endpoint = endpoint;
         this.aeron = client(aeronFolder);
@@ -72,7 +72,7 @@ this.restMs = restMs;
                     .aeronDirectoryName(aeronFolder.toString())
                     .driverTimeoutMs(AeronDriver.TIMEOUT_MS)
                     .idleStrategy(new SleepingMillisIdleStrategy(restMs))
-.awaitingIdleStrategy(StreamIdle.napping(1))
+                    .awaitingIdleStrategy(StreamIdle.napping(1))
                     .errorHandler(e -> LOG.warn("stream transport: {}", e.toString()))
                     .subscriberErrorHandler(e -> LOG.warn("stream receiver: {}", e.toString())));
         } catch (AeronException e) {

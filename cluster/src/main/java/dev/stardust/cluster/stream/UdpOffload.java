@@ -1,9 +1,10 @@
 package dev.stardust.cluster.stream;
 
 import java.nio.channels.DatagramChannel;
+import org.agrona.UnsafeApi;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.agrona.UnsafeApi;
+
 /** Has Linux cut and join the datagrams of one socket, so that dozens take one call and one walk through its network code: udp(7). */
 final class UdpOffload {
 
@@ -26,7 +27,8 @@ final class UdpOffload {
 
     private static int descriptor(DatagramChannel channel) {
         try {
-            return UnsafeApi.getInt(channel, UnsafeApi.objectFieldOffset(channel.getClass().getDeclaredField("fdVal")));
+            return UnsafeApi.getInt(
+                    channel, UnsafeApi.objectFieldOffset(channel.getClass().getDeclaredField("fdVal")));
         } catch (NoSuchFieldException e) {
             LOG.info("datagrams go one by one, since this Java does not tell the descriptor of a socket");
             return -1;

@@ -1,18 +1,20 @@
 package dev.stardust.cluster.stream;
 
-import java.util.ArrayList;
-import org.agrona.BitUtil;
-import java.nio.ByteBuffer;
-import io.aeron.protocol.DataHeaderFlyweight;
-import java.nio.channels.DatagramChannel;
-import io.aeron.protocol.HeaderFlyweight;
-import java.util.stream.IntStream;
-import java.util.List;
-import io.aeron.driver.NetworkPublication;
-import java.util.Random;
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.aeron.driver.NetworkPublication;
+import io.aeron.protocol.DataHeaderFlyweight;
+import io.aeron.protocol.HeaderFlyweight;
+import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.agrona.BitUtil;
+import org.junit.jupiter.api.Test;
+
 class DatagramsTest {
 
     private static final int DATAGRAM = 1440;
@@ -24,7 +26,8 @@ class DatagramsTest {
         header.wrap(frames, frames.position(), DataHeaderFlyweight.HEADER_LENGTH);
         header.streamId(stream).termOffset(termOffset).headerType(type).frameLength(length);
         boolean headerAlone = type == HeaderFlyweight.HDR_TYPE_PAD || length == 0;
-        frames.position(frames.position() + (headerAlone ? DataHeaderFlyweight.HEADER_LENGTH : BitUtil.align(length, 32)));
+        frames.position(
+                frames.position() + (headerAlone ? DataHeaderFlyweight.HEADER_LENGTH : BitUtil.align(length, 32)));
     }
 
     private void data(int... lengths) {
@@ -88,7 +91,9 @@ class DatagramsTest {
 
     @Test
     void aeronAndJavaHaveTheFieldsThatBatchesNeed() throws Exception {
-        assertEquals(int.class, NetworkPublication.class.getDeclaredField("mtuLength").getType());
+        assertEquals(
+                int.class,
+                NetworkPublication.class.getDeclaredField("mtuLength").getType());
         try (DatagramChannel channel = DatagramChannel.open()) {
             assertTrue(new UdpOffload((fd, level, name, value) -> fd > 2, channel).join());
         }

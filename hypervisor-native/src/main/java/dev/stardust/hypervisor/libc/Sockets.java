@@ -1,8 +1,9 @@
 package dev.stardust.hypervisor.libc;
 
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.lang.ref.Reference;
+
 /** What Java cannot do with its own sockets. */
 public final class Sockets {
 
@@ -15,7 +16,9 @@ public final class Sockets {
         if (!HostSystem.IS_LINUX) {
             return false;
         }
-        ByteBuffer number = ByteBuffer.allocateDirect(Integer.BYTES).order(ByteOrder.nativeOrder()).putInt(0, value);
+        ByteBuffer number = ByteBuffer.allocateDirect(Integer.BYTES)
+                .order(ByteOrder.nativeOrder())
+                .putInt(0, value);
         try {
             return Libc.C.syscall(SYS_SETSOCKOPT, fd, level, name, Libc.address(number), Integer.BYTES, 0) == 0;
         } finally {

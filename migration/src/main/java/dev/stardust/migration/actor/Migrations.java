@@ -1,12 +1,11 @@
 package dev.stardust.migration.actor;
 
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.Event;
@@ -30,6 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -349,7 +349,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                                     ? new Event.TxnDone(e.txn().requestId(), result.applied(), result.revision())
                                     : new Event.TxnUnknown(e.txn().requestId())));
         } else if (effect instanceof Effect.ReadRegistry e) {
-            read(run, e).whenComplete((state, failure) -> later(
+            read(run, e)
+                    .whenComplete((state, failure) -> later(
                             run,
                             failure == null
                                     ? new Event.RegistryRead(e.readId(), state.get(e.key()))

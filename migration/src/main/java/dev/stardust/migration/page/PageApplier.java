@@ -1,7 +1,5 @@
 package dev.stardust.migration.page;
 
-import dev.stardust.hypervisor.libc.Libc;
-import org.agrona.UnsafeApi;
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_LINES;
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_ZSTD;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
@@ -13,12 +11,14 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
+import dev.stardust.hypervisor.libc.Libc;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
 import org.agrona.BufferUtil;
 import org.agrona.DirectBuffer;
+import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -45,13 +45,14 @@ public final class PageApplier implements AutoCloseable {
     private final PageFrameFlyweight frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);
     private final ByteBuffer inflated = ByteBuffer.allocateDirect(PageFrameFlyweight.MAX_DATA_LENGTH);
     private final long inflatedAddress = BufferUtil.address(inflated);
-    private final ByteBuffer unpacked = BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
+    private final ByteBuffer unpacked =
+            BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
     private final long unpackedAddress = BufferUtil.address(unpacked);
     private final ZstdDecompressCtx zstd = new ZstdDecompressCtx();
     private final long[] told = new long[KIND_BLOCK + 1];
 
     private long sequence;
-private int file = -1;
+    private int file = -1;
     private int round;
     private boolean complete;
     private byte[] state = NO_STATE;

@@ -56,7 +56,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
             applier.writesTo(machine.memory().file());
-for (String file : known) {
+            for (String file : known) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
             }
         } catch (IOException | RuntimeException e) {

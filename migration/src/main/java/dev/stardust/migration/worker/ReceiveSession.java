@@ -1,16 +1,13 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.TimeUnit;
-import org.agrona.UnsafeApi;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;
@@ -18,13 +15,16 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.agrona.UnsafeApi;
 import org.agrona.concurrent.IdleStrategy;
 
 /** The target's end of one stream: a thread that applies what comes and ends when the machine is held, or never will. */
 final class ReceiveSession {
     private static final int FRAGMENTS_PER_POLL = 256;
-private static final int START_LOOKS = 20;
-private static final long START_LOOK_NS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final int START_LOOKS = 20;
+    private static final long START_LOOK_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final HostedMachine vm;
     private final LocalMachine machine;

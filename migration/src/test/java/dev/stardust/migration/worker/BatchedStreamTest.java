@@ -1,37 +1,39 @@
 package dev.stardust.migration.worker;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.cluster.stream.AeronDriver;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import org.junit.jupiter.params.provider.CsvSource;
-import java.net.DatagramSocket;
-import java.io.IOException;
-import org.agrona.concurrent.IdleStrategy;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.util.Random;
-import java.util.Set;
 import dev.stardust.cluster.stream.SocketOptions;
-import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceipt;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
-import org.junit.jupiter.api.io.TempDir;
+import dev.stardust.hypervisor.libc.Sockets;
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.nio.file.Path;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.UnaryOperator;
+import org.agrona.concurrent.IdleStrategy;
+import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.function.UnaryOperator;
-import org.agrona.concurrent.UnsafeBuffer;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.net.DatagramPacket;
-import java.net.SocketAddress;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
 /** Drivers that have the kernel cut and join datagrams, with each other and with those that do not. */
 @Timeout(120)
 class BatchedStreamTest {
@@ -59,8 +61,17 @@ class BatchedStreamTest {
             relay.setReceiveBufferSize(2 << 20);
             Thread relaying = new Thread(() -> relay(relay, port, largest, lost));
             relaying.start();
-            carry(true, true, port, StreamTransport.DEFAULT_MTU_BYTES, to -> new StreamSession(
-                    "127.0.0.1:" + relay.getLocalPort(), to.streamId(), to.sessionId(), to.token(), to.mtuBytes()));
+            carry(
+                    true,
+                    true,
+                    port,
+                    StreamTransport.DEFAULT_MTU_BYTES,
+                    to -> new StreamSession(
+                            "127.0.0.1:" + relay.getLocalPort(),
+                            to.streamId(),
+                            to.sessionId(),
+                            to.token(),
+                            to.mtuBytes()));
         }
         assertEquals(DATAGRAM, largest.get());
         assertTrue(lost.get() > 5, lost + " were lost");
@@ -102,7 +113,8 @@ class BatchedStreamTest {
         return bytes;
     }
 
-    private void carry(boolean cuts, boolean joins, int port, int mtuBytes, UnaryOperator<StreamSession> way) throws Exception {
+    private void carry(boolean cuts, boolean joins, int port, int mtuBytes, UnaryOperator<StreamSession> way)
+            throws Exception {
         Set<Integer> taken = ConcurrentHashMap.newKeySet();
         SocketOptions linux = (fd, level, name, value) -> {
             boolean set = Sockets.setOption(fd, level, name, value);
@@ -112,7 +124,8 @@ class BatchedStreamTest {
             return set;
         };
         try (AeronDriver source = AeronDriver.start(folder.resolve("a"), DATAGRAM, cuts ? linux : SocketOptions.NONE);
-                AeronDriver target = AeronDriver.start(folder.resolve("b"), DATAGRAM, joins ? linux : SocketOptions.NONE);
+                AeronDriver target =
+                        AeronDriver.start(folder.resolve("b"), DATAGRAM, joins ? linux : SocketOptions.NONE);
                 StreamTransport from = StreamTransport.connect(source.folder(), "");
                 StreamTransport to = StreamTransport.connect(target.folder(), "127.0.0.1:" + port);
                 StreamReceiver receiver = to.openReceiver(mtuBytes);

@@ -1,13 +1,13 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.hypervisor.libc.Sockets;
-import dev.stardust.cluster.stream.StreamTransport;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.stream.AeronDriver;
+import dev.stardust.cluster.stream.StreamTransport;
+import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
@@ -104,7 +104,8 @@ final class TestHost implements AutoCloseable {
         try (DatagramSocket free = new DatagramSocket(0)) {
             endpoint = "127.0.0.1:" + free.getLocalPort();
         }
-        driver = AeronDriver.start(data.resolve("run").resolve("aeron"), StreamTransport.DEFAULT_MTU_BYTES, Sockets::setOption);
+        driver = AeronDriver.start(
+                data.resolve("run").resolve("aeron"), StreamTransport.DEFAULT_MTU_BYTES, Sockets::setOption);
         WorkerSettings settings = new WorkerSettings(
                 data.resolve("workers"),
                 "node-1",

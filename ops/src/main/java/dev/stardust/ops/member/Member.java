@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -27,6 +26,7 @@ import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.hypervisor.machine.KvmProof;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.migration.actor.HostDriver;

@@ -85,8 +85,11 @@ final class BundleRoutes {
                         "there is neither a VM nor a snapshot " + request.of()
                                 + ": see 'stardust ps' and 'stardust snapshot ls'");
             }
-            ResolvedSpec vm = snapshot != null ? snapshot.whole(request.of()) : picture.vms().get(request.of()).spec();
-            return member.withFiles(() -> new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
+            ResolvedSpec vm = snapshot != null
+                    ? snapshot.whole(request.of())
+                    : picture.vms().get(request.of()).spec();
+            return member.withFiles(() ->
+                            new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
                     .thenCompose(stored -> snapshot != null
                             ? CompletableFuture.completedStage(contents(request, stored, snapshot.made()))
                             : packNow(request, picture, stored));

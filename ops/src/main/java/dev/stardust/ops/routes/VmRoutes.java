@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.DeviceReport;
@@ -29,6 +28,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.MemorySize;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.Workload;
 import java.time.Duration;
 import java.util.HashMap;

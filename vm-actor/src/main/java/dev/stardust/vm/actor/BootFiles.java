@@ -1,7 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.spec.StoredBootFile;
-import java.util.Optional;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
@@ -13,6 +11,7 @@ import dev.stardust.hypervisor.boot.IsoBootConfig;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.IsoVolume;
 import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.StoredBootFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +19,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 
 /** What VMs start with: files that their workers can read. */
 final class BootFiles {

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.KernelKind;
@@ -11,6 +10,7 @@ import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.StoredBootFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -97,7 +97,9 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
         if (boot.kernel() == null || boot.protocol() == BootSpec.Protocol.LINUX) {
             return boot.kernel() != null;
         }
-        return StoredBootFile.named(boot.kernel()).map(StoredBootFile::linux).orElseGet(() -> isLinux(Path.of(boot.kernel())));
+        return StoredBootFile.named(boot.kernel())
+                .map(StoredBootFile::linux)
+                .orElseGet(() -> isLinux(Path.of(boot.kernel())));
     }
 
     /** Whether a file is a Linux; not if it is no kernel at all, which whoever starts it will tell. */

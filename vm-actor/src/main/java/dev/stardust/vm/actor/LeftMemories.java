@@ -1,21 +1,19 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.cluster.protocol.Daemons;
-import java.util.Optional;
-import java.util.concurrent.ScheduledExecutorService;
-import java.io.UncheckedIOException;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -27,9 +25,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,8 +61,7 @@ public final class LeftMemories implements AutoCloseable {
     private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
-private final ScheduledExecutorService tidier = Daemons.one("left-memories");
-    
+    private final ScheduledExecutorService tidier = Daemons.one("left-memories");
 
     /** Those of the host with that data folder. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
@@ -121,7 +119,8 @@ private final ScheduledExecutorService tidier = Daemons.one("left-memories");
     /** Where nothing has been left for a VM that is to come here, keeps the memory of one of its sort that runs here. Never fails. */
     public CompletionStage<?> borrowFor(ResolvedSpec vm) {
         return host.get(() -> lender(vm))
-                .thenCompose(lender -> lender.flatMap(spec -> host.machine(spec.name()).<CompletionStage<?>>map(machine -> keep(spec, machine)))
+                .thenCompose(lender -> lender.flatMap(spec ->
+                                host.machine(spec.name()).<CompletionStage<?>>map(machine -> keep(spec, machine)))
                         .orElseGet(() -> CompletableFuture.completedStage(null))
                         .thenAccept(kept -> {}))
                 .exceptionally(failure -> null);
@@ -134,15 +133,21 @@ private final ScheduledExecutorService tidier = Daemons.one("left-memories");
         }
         return catalog.now().vms().values().stream()
                 .map(VmEntry::spec)
-                .filter(other -> host.machine(other.name()).filter(machine -> machine.tag().isEmpty()).isPresent())
-                .filter(other -> other.memoryMib() <= LARGEST_RUNNING_MIB && sort(other).equals(sort))
+                .filter(other -> host.machine(other.name())
+                        .filter(machine -> machine.tag().isEmpty())
+                        .isPresent())
+                .filter(other ->
+                        other.memoryMib() <= LARGEST_RUNNING_MIB && sort(other).equals(sort))
                 .findFirst();
     }
 
     private List<Path> ofSort(String sort) throws IOException {
         return sort.equals(ALONE)
                 ? List.of()
-                : newestFirst().stream().filter(file -> file.getFileName().toString().endsWith("." + sort)).limit(MOST_OF_OTHERS).toList();
+                : newestFirst().stream()
+                        .filter(file -> file.getFileName().toString().endsWith("." + sort))
+                        .limit(MOST_OF_OTHERS)
+                        .toList();
     }
 
     private synchronized Path enter(Path written, ResolvedSpec vm) throws IOException {

@@ -1,7 +1,5 @@
 package dev.stardust.vm.bundle;
 
-import dev.stardust.vm.spec.StoredBootFile;
-import dev.stardust.vm.spec.Boot;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -14,8 +12,10 @@ import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
@@ -42,8 +42,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
     private static final int MOST_CPUS = 32;
     private static final int MOST_DISKS = 8;
 
-/** A kernel, an initrd and modules. */
-private static final int MOST_BOOT_FILES = 2 + Boot.MOST_MODULES;
+    /** A kernel, an initrd and modules. */
+    private static final int MOST_BOOT_FILES = 2 + Boot.MOST_MODULES;
 
     private static final int MOST_NETWORKS = 4;
     private static final int LEAST_MIB = 8;
@@ -231,7 +231,7 @@ private static final int MOST_BOOT_FILES = 2 + Boot.MOST_MODULES;
                         && health.retries() >= 1));
         require(vm.disks().size() <= MOST_DISKS && vm.networks().size() <= MOST_NETWORKS);
         require(vm.boot().files().size() <= MOST_BOOT_FILES);
-vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
+        vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
         requireOwnVolumes();
@@ -287,7 +287,7 @@ vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
                     .forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
         }
         vm.boot().storedFiles().forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
-if (hasMemory()) {
+        if (hasMemory()) {
             if (vm.hypervisor() == Hypervisor.QEMU) {
                 all.add(new Part(vm.state(), MOST_STATE_BYTES));
             }

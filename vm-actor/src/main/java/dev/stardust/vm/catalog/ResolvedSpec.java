@@ -414,7 +414,23 @@ public record ResolvedSpec(
 
     /** The same that starts that. */
     public ResolvedSpec withBoot(Boot other) {
-        return new ResolvedSpec(name, memoryMib, cpus, other, disks, networks, extras, base, memory, state, strict, spread, hypervisor, linux, workload, itself);
+        return new ResolvedSpec(
+                name,
+                memoryMib,
+                cpus,
+                other,
+                disks,
+                networks,
+                extras,
+                base,
+                memory,
+                state,
+                strict,
+                spread,
+                hypervisor,
+                linux,
+                workload,
+                itself);
     }
 
     /** The same with networks as a host has made them, addresses and all. */

@@ -1,6 +1,5 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.vm.spec.Boot;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
@@ -10,6 +9,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.HashMap;
@@ -86,7 +86,7 @@ public final class Roots {
             add(snapshot.spec(), who);
         } else if (value instanceof BaseEntry base) {
             add(base.disks(), base.linux(), who);
-add(base.boot(), who);
+            add(base.boot(), who);
             state(base.memory(), base.state(), base.hypervisor(), who);
         } else if (value instanceof ImageEntry image) {
             manifest(image.manifest(), who);
@@ -114,7 +114,7 @@ add(base.boot(), who);
         add(vm.disks(), vm.linux(), who);
         state(vm.memory(), vm.state(), vm.hypervisor(), who);
         manifest(vm.extras().cd(), who);
-add(vm.boot(), who);
+        add(vm.boot(), who);
         vm.extras().volumes().forEach(volume -> manifest(volume.content(), who));
     }
 

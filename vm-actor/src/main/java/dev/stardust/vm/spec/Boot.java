@@ -1,13 +1,13 @@
 package dev.stardust.vm.spec;
 
-import java.util.Objects;
-import java.util.stream.Stream;
-import java.util.function.UnaryOperator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.boot.BootModule;
 import dev.stardust.hypervisor.boot.BootSpec;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
  * What a VM starts. The files are on the hosts, or are {@link StoredBootFile}s.
@@ -30,9 +30,9 @@ public record Boot(
     public record Loaded(String path, String args) {}
 
     /** No VM has more modules. */
-public static final int MOST_MODULES = 16;
+    public static final int MOST_MODULES = 16;
 
-/** The built-in test guest without words. */
+    /** The built-in test guest without words. */
     public static final Boot TEST_GUEST = of(null, "");
 
     /** A kernel started in the way that its file asks for. */
@@ -63,18 +63,24 @@ public static final int MOST_MODULES = 16;
 
     /** Kernel, initrd and modules, as far as it names them. */
     public List<String> files() {
-        return Stream.concat(Stream.of(kernel, initrd), modules.stream().map(Loaded::path)).filter(Objects::nonNull).toList();
+        return Stream.concat(Stream.of(kernel, initrd), modules.stream().map(Loaded::path))
+                .filter(Objects::nonNull)
+                .toList();
     }
 
     /** Those of its files that are on no host. */
     public List<StoredBootFile> storedFiles() {
-        return files().stream().flatMap(file -> StoredBootFile.named(file).stream()).toList();
+        return files().stream()
+                .flatMap(file -> StoredBootFile.named(file).stream())
+                .toList();
     }
 
     /** The same with another name for each of its files. */
     public Boot renamed(UnaryOperator<String> name) {
         return withFiles(kernel == null ? null : name.apply(kernel), initrd == null ? null : name.apply(initrd))
-                .withModules(modules.stream().map(module -> new Loaded(name.apply(module.path()), module.args())).toList());
+                .withModules(modules.stream()
+                        .map(module -> new Loaded(name.apply(module.path()), module.args()))
+                        .toList());
     }
 
     /** The same with words before its own on the command line. */

@@ -1,8 +1,9 @@
 package dev.stardust.vm.spec;
 
-import java.util.regex.Matcher;
 import java.util.Optional;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+
 /**
  * A kernel, initrd or module that came in a bundle: it is in the cluster's chunks, and a {@link Boot} names it in place of a path.
  *
@@ -16,7 +17,9 @@ public record StoredBootFile(String manifest, boolean linux) {
     /** Nothing for a path. */
     public static Optional<StoredBootFile> named(String file) {
         Matcher name = NAME.matcher(file);
-        return name.matches() ? Optional.of(new StoredBootFile(name.group(2), name.group(1) != null)) : Optional.empty();
+        return name.matches()
+                ? Optional.of(new StoredBootFile(name.group(2), name.group(1) != null))
+                : Optional.empty();
     }
 
     /** What stands in place of a path. */

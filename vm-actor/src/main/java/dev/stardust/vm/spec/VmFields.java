@@ -31,7 +31,6 @@ final class VmFields {
     private static final int MAX_NAME_LENGTH = 40;
     private static final int MAX_COUNT = 1_000;
     private static final int MAX_DISKS = 8;
-    
 
     /** What a writable disk has at most. */
     private static final int MOST_DISK_MIB = 4 << 20;

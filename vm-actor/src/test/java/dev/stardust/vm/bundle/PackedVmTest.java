@@ -66,7 +66,7 @@ class PackedVmTest {
             delimiter = '|',
             value = {
                 "\"kernel\":null|\"kernel\":\"/etc/shadow\"",
-"\"kernel\":null|\"kernel\":\"stored:../../etc/shadow\"",
+                "\"kernel\":null|\"kernel\":\"stored:../../etc/shadow\"",
                 "\"kernel\":null|\"modules\":[{\"path\":\"/etc/shadow\",\"args\":\"\"}]",
                 "\"volumes\":[]|\"volumes\":[{\"name\":\"db\",\"path\":\"/db\"}]",
                 "\"volumes\":[]|\"volumes\":[],\"folders\":[{\"folder\":\"/etc\",\"path\":\"/mnt\"}]",

@@ -1,9 +1,5 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.vm.spec.Boot;
-import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.spec.StoredBootFile;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,6 +8,10 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Entry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.StoredBootFile;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -51,8 +51,17 @@ class RootsTest {
     @Test
     void aKernelThatCameInABundleIsNeeded() {
         Boot boot = Boot.of(new StoredBootFile("cd".repeat(ChunkId.BYTES), false).name(), "");
-        roots.add(new ResolvedSpec("web", 64, Cpus.ONE, boot, List.of(), List.of(), Extras.NONE, null, null, null, false, null), "vms/web");
-        IOException stopped = assertThrows(IOException.class, () -> roots.forEach(id -> { throw new ChunkMissingException(id); }, id -> {}));
+        roots.add(
+                new ResolvedSpec(
+                        "web", 64, Cpus.ONE, boot, List.of(), List.of(), Extras.NONE, null, null, null, false, null),
+                "vms/web");
+        IOException stopped = assertThrows(
+                IOException.class,
+                () -> roots.forEach(
+                        id -> {
+                            throw new ChunkMissingException(id);
+                        },
+                        id -> {}));
         assertTrue(stopped.getMessage().contains("vms/web"), stopped.getMessage());
     }
 }
