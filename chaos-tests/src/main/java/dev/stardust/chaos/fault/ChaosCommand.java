@@ -47,6 +47,9 @@ public final class ChaosCommand implements Callable<Integer> {
             description = "these in turn, of ${COMPLETION-CANDIDATES} (default: all, shuffled)")
     private List<Fault> named;
 
+    @Option(names = "--leader", description = "strike the registry's leader each time")
+    private boolean atLeader;
+
     @Option(names = "--seed", paramLabel = "SEED", description = "of which fault strikes which host (default 1)")
     private long seed = 1;
 
@@ -54,7 +57,7 @@ public final class ChaosCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         Random random = new Random(seed);
         List<Fault> faults = faults(random);
-        String command = "./stardust chaos --rounds " + faults.size() + " --seed " + seed
+        String command = "./stardust chaos --rounds " + faults.size() + " --seed " + seed + (atLeader ? " --leader" : "")
                 + (named == null
                         ? ""
                         : named.stream().map(Fault::toString).collect(Collectors.joining(",", " --faults ", "")));
@@ -124,20 +127,15 @@ public final class ChaosCommand implements Callable<Integer> {
         return IntStream.rangeClosed(1, HOSTS).mapToObj(n -> "vm-" + n).toList();
     }
 
-    private static ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
+    private ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
         ReportTable table = new ReportTable("fault", "host", "its VMs", "what came of it");
         stage.settle();
         int round = 0;
         for (Fault fault : faults) {
-            Member host = stage.hostOf(
-                    stage.vms().get(stage.random().nextInt(stage.vms().size())));
-            boolean leads = stage.nodes()
-                    .client(host)
-                    .get("/cluster")
-                    .path("leader")
-                    .asText()
-                    .equals(host.name());
-            String who = host.name() + (leads ? ", the leader" : "");
+            Member host = atLeader
+                    ? leaderWithAVm(stage)
+                    : stage.hostOf(stage.vms().get(stage.random().nextInt(stage.vms().size())));
+            String who = host.name() + (host.name().equals(leader(stage)) ? ", the leader" : "");
             int its = stage.vmsOn(host).size();
             round++;
             System.out.println("round " + round + ": " + fault + " at " + who);
@@ -146,5 +144,22 @@ public final class ChaosCommand implements Callable<Integer> {
             table.row(fault.toString(), who, Integer.toString(its), became);
         }
         return table;
+    }
+
+    private static String leader(Stage stage) {
+        ApiClient api = stage.nodes().client(stage.nodes().members().get(0));
+        return api.get("/cluster").path("leader").asText();
+    }
+
+    /** Without one there would be no failover to see. */
+    private static Member leaderWithAVm(Stage stage) {
+        Member leader = stage.nodes().member(leader(stage));
+        if (stage.vmsOn(leader).isEmpty()) {
+            ApiClient api = stage.nodes().client(leader);
+            String path = "/vms/" + stage.vms().get(0) + "/migrate";
+            Jobs.await(api, api.post(path, Map.of("to", leader.name())), "migrate", job -> {});
+            stage.settle();
+        }
+        return leader;
     }
 }

@@ -34,20 +34,13 @@ final class ClockStep {
         return "they ran on; cut off, " + became;
     }
 
-    /** A guest that was started anew counts its heartbeats from 1. */
     private static void requireGuestsRunOn(Stage stage) throws InterruptedException {
-        Map<String, Long> beats = new HashMap<>();
+        Bystanders all = new Bystanders(stage, stage.vms());
         for (int second = 0; second < Stage.OUTLAST_S; second++) {
-            for (String vm : stage.vms()) {
-                GuestLog.read(stage.hostOf(vm).serialLog(vm)).last().ifPresent(beat -> {
-                    require(beat.n() >= beats.getOrDefault(vm, 0L), vm + " was started anew");
-                    beats.put(vm, beat.n());
-                });
-            }
+            all.look();
             Thread.sleep(1_000);
         }
-        long sinceNs = System.nanoTime() - TimeUnit.SECONDS.toNanos(Stage.OUTLAST_S / 4);
-        stage.vms().forEach(vm -> require(stage.pulse().since(vm, sinceNs).isPresent(), vm + " has ended"));
+        all.requireRunning();
     }
 
     /** By the time of its latest event, which is of the probe. */

@@ -35,7 +35,7 @@ final class DiskFaults {
         return became;
     }
 
-    /** Each sync of its node is late, and it must still take chunks and start a guest; then each stalls. */
+    /** Each sync of its node is late, and it must still take chunks and start a guest; then each stalls, which no other host's guest may feel. */
     static String slow(Stage stage, Member host) throws IOException, InterruptedException {
         Shim shim = stage.shims().get(host);
         long before = shim.delayedSyncs();
@@ -44,8 +44,10 @@ final class DiskFaults {
         probe.requireReadOn(host);
         probe.remove();
         require(shim.delayedSyncs() > before, host.name() + " took chunks and a VM without a sync");
+        Bystanders others = Bystanders.beside(stage, host);
         shim.delaySyncs(STALLED);
-        String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> {}).orElse("they stayed");
+        String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> others.look()).orElse("they stayed");
+        others.requireRunning();
         shim.delaySyncs(Duration.ZERO);
         return became + "; " + (shim.delayedSyncs() - before) + " syncs were late";
     }

@@ -11,10 +11,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Which leases the leader ends: those whose renew revision it has itself seen unchanged for their ttl and a margin. What
- * an earlier leader saw counts for nothing, so a new one grants every host a full lease first; the same when it was
- * itself not running for a while, since renewals may be waiting behind it. The end is conditional on the term and on the
+ * Which leases the leader ends: those whose renew revision it has itself seen unchanged for their ttl and a margin, also
+ * while it still followed: a renewal is sent before any node sees it. The end is conditional on the term and on the
  * revision that was looked at, so a late decision does not apply.
+ *
+ * <p>Nobody could renew during an election, and renewals may be waiting behind a process that was not running for a while.
+ * After either each lease has half its ttl at least, which is two renewals; one whose time was over has all of it again.
  */
 public final class LeaseExpirerCore {
     private record Seen(long renewRevision, long sinceNs) {}
@@ -47,13 +49,10 @@ public final class LeaseExpirerCore {
      */
     public List<Txn> tick(long nowNs, OptionalLong currentTerm, List<Registry.LeaseView> leases) {
         if (!currentTerm.equals(term) || nowNs - lastTickNs > longestGapNs) {
-            seen.clear();
+            leases.forEach(lease -> seen.computeIfPresent(lease.lease(), (id, before) -> spared(before, lease, nowNs)));
             term = currentTerm;
         }
         lastTickNs = nowNs;
-        if (term.isEmpty()) {
-            return List.of();
-        }
         Set<String> living = new HashSet<>();
         List<Txn> ends = new ArrayList<>();
         for (Registry.LeaseView lease : leases) {
@@ -61,13 +60,19 @@ public final class LeaseExpirerCore {
             Seen before = seen.get(lease.lease());
             if (before == null || before.renewRevision() != lease.renewRevision()) {
                 seen.put(lease.lease(), new Seen(lease.renewRevision(), nowNs));
-            } else if (nowNs - before.sinceNs() >= TimeUnit.MILLISECONDS.toNanos(lease.ttlMs() + marginMs)) {
+            } else if (term.isPresent() && nowNs - before.sinceNs() >= TimeUnit.MILLISECONDS.toNanos(lease.ttlMs() + marginMs)) {
                 ends.add(end(lease));
                 seen.remove(lease.lease());
             }
         }
         seen.keySet().retainAll(living);
         return ends;
+    }
+
+    private static Seen spared(Seen before, Registry.LeaseView lease, long nowNs) {
+        long ttlNs = TimeUnit.MILLISECONDS.toNanos(lease.ttlMs());
+        long ageNs = nowNs - before.sinceNs();
+        return new Seen(before.renewRevision(), ageNs >= ttlNs ? nowNs : nowNs - Math.min(ageNs, ttlNs / 2));
     }
 
     private Txn end(Registry.LeaseView lease) {

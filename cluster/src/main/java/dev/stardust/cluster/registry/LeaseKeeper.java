@@ -75,7 +75,9 @@ public final class LeaseKeeper implements AutoCloseable {
     private void run(List<LeaseKeeperCore.Effect> effects) {
         for (LeaseKeeperCore.Effect effect : effects) {
             if (effect instanceof LeaseKeeperCore.Effect.Send send) {
-                var unused = registry.commit(send.txn())
+                // A renewal whose answer cannot come would only put off the time from which others may start its VMs.
+                var unused = registry.heard()
+                        .thenComposeAsync(heard -> registry.commit(send.txn()), this::onThread)
                         .whenComplete((result, error) -> onThread(() -> answered(send.attempt(), result, error)));
             } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
                 tell(() -> listener.confirmedUntil(confirmed.untilNs()));

@@ -214,6 +214,20 @@ final class RaftHost {
         return division().map(d -> d.getInfo().getLeaderId());
     }
 
+    /** Whether it follows a leader whose next heartbeat, one in each half of an election's time, is not overdue; or is the only voter. */
+    boolean hasJustHeardLeader() {
+        return division()
+                .filter(d -> d.getInfo().getLeaderId() != null)
+                .filter(d -> {
+                    var role = d.getInfo().getRoleInfoProto();
+                    return role.hasFollowerInfo()
+                            ? role.getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs()
+                                    < settings.electionTimeoutMs() * 3 / 4
+                            : d.getRaftConf().getCurrentPeers().size() == 1;
+                })
+                .isPresent();
+    }
+
     Optional<RaftPeer> peer(RaftPeerId id) {
         return division().map(d -> d.getRaftConf().getPeer(id, RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER));
     }

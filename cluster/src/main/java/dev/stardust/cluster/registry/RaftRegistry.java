@@ -69,6 +69,10 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 CHECK_MS,
                 CHECK_MS,
                 TimeUnit.MILLISECONDS);
+        // Not on the guard's thread, which waits for the same disk.
+        var unusedToo = thread.scheduleWithFixedDelay(
+                new LogStallWatch(host, settings.electionTimeoutMs())::tick,
+                LogStallWatch.TICK_MS, LogStallWatch.TICK_MS, TimeUnit.MILLISECONDS);
     }
 
     /**
@@ -134,6 +138,13 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                                     cause);
                         },
                         thread);
+    }
+
+    @Override
+    public CompletionStage<?> heard() {
+        return host.hasJustHeardLeader()
+                ? CompletableFuture.completedStage(null)
+                : caller.read(settings.deadlineMs(), "listening for the leader");
     }
 
     @Override

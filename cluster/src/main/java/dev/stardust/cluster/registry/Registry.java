@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -23,6 +24,11 @@ public interface Registry {
      * the stage completes.
      */
     CompletionStage<RegistryState> current();
+
+    /** Completes once this node is known to hear the cluster, and not only to be heard. It need not have caught up. */
+    default CompletionStage<?> heard() {
+        return CompletableFuture.completedStage(null);
+    }
 
     /** What this node has applied so far; may be behind, never decide by it. */
     RegistryState now();

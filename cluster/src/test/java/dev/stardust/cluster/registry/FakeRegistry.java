@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.util.function.Supplier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -13,6 +14,7 @@ public final class FakeRegistry implements Registry {
     private final List<Consumer<List<WatchEvent>>> watches = new ArrayList<>();
     private RegistryState state = RegistryState.EMPTY;
     private Runnable before = () -> {};
+    private volatile Supplier<CompletionStage<?>> hears = Registry.super::heard;
 
     /** Lets something happen just before the next transaction. */
     public void beforeNextCommit(Runnable what) {
@@ -54,5 +56,14 @@ public final class FakeRegistry implements Registry {
     public Watch watch(Consumer<List<WatchEvent>> listener) {
         watches.add(listener);
         return () -> watches.remove(listener);
+    }
+
+    void hearsBy(Supplier<CompletionStage<?>> answer) {
+        hears = answer;
+    }
+
+    @Override
+    public CompletionStage<?> heard() {
+        return hears.get();
     }
 }

@@ -50,11 +50,23 @@ class LeaseExpirerCoreTest {
     }
 
     @Test
-    void aNewTermGrantsEveryLeaseItsWholeTimeAgain() {
+    void aNewTermGrantsALeaseWhoseTimeIsOverAllOfItAgain() {
         wait(0, 1000, TERM, lease("a", 7));
         OptionalLong next = OptionalLong.of(4);
         assertEquals(List.of(), wait(1100, 2100, next, lease("a", 7)));
         assertEquals(List.of("a"), ended(2200, next, lease("a", 7)));
+    }
+
+    @Test
+    void aNewLeaderCountsFromWhatItSawWhileItFollowed() {
+        wait(0, 300, OptionalLong.empty(), lease("a", 7));
+        assertEquals(List.of("a"), wait(400, 1100, TERM, lease("a", 7)));
+    }
+
+    @Test
+    void afterALongElectionEachHostHasHalfALeaseToRenew() {
+        wait(0, 800, OptionalLong.empty(), lease("a", 7));
+        assertEquals(List.of("a"), wait(900, 1500, TERM, lease("a", 7)));
     }
 
     @Test

@@ -126,7 +126,7 @@ class LeaseSimulationTest {
                         name + ": host " + host.id + " still counted on its lease at " + nowNs / MS + " ms for "
                                 + (host.untilLocalNs - host.clock()) / MS + " ms");
                 assertTrue(
-                        nowNs - leaderSinceNs >= TTL_MS * MS,
+                        nowNs - leaderSinceNs >= TTL_MS / 2 * MS,
                         name + ": a leader of " + (nowNs - leaderSinceNs) / MS + " ms ended a lease");
                 if (quiet() && !host.crashed && nowNs > (TROUBLE_MS + 10_000) * MS) {
                     lostWhileQuiet.add(host.id);

@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -32,6 +34,23 @@ class LeaseTest {
         @Override
         public void lost() {
             losses.incrementAndGet();
+        }
+    }
+
+    @Test
+    void aHostThatHearsNobodyDoesNotProlongItsLease() throws Exception {
+        FakeRegistry registry = new FakeRegistry();
+        CountDownLatch asked = new CountDownLatch(2);
+        CompletableFuture<Void> hears = new CompletableFuture<>();
+        registry.hearsBy(() -> {
+            asked.countDown();
+            return hears;
+        });
+        try (var unused = LeaseKeeper.start(registry, "deaf", "boot-1", 100, System::nanoTime, new Holder())) {
+            until("it wants to renew again", () -> asked.getCount() == 0);
+            assertEquals(List.of(), registry.now().leaseViews());
+            hears.complete(null);
+            until("it has its lease", () -> registry.now().get("alive/deaf").isPresent());
         }
     }
 

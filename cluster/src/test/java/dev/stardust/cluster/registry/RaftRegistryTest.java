@@ -136,6 +136,19 @@ class RaftRegistryTest {
         }
     }
 
+    @Test
+    void aLeaderWhoseDiskStallsLetsTheOthersGoOn() throws Exception {
+        peers.cluster(3);
+        RaftRegistry stalled = peers.running.get(peers.leader());
+        RaftRegistry other = peers.running.values().stream().filter(peer -> !peer.equals(stalled)).findAny().orElseThrow();
+        get(other.commit(TestPeers.put("before", "x")));
+        try (var unused = new StalledLog(stalled)) {
+            assertTrue(get(other.commit(TestPeers.put("meanwhile", "y"))).applied());
+            until("it leads no more", () -> stalled.leaderTerm().isEmpty());
+        }
+        assertEquals(List.of("y"), values(get(stalled.current()).under("meanwhile")));
+    }
+
     private static boolean logFailed(RaftRegistry registry) {
         return registry.host()
                 .division()

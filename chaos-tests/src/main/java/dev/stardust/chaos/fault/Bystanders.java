@@ -1,0 +1,45 @@
+package dev.stardust.chaos.fault;
+
+import dev.stardust.ops.demo.GuestLog;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import static dev.stardust.chaos.ToolException.require;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+/** Guests that a fault must leave alone: none may end, move or be started anew. */
+final class Bystanders {
+    private static final long LONGEST_SILENCE_NS = TimeUnit.SECONDS.toNanos(5);
+
+    private final Stage stage;
+    private final Map<String, Member> hosts = new HashMap<>();
+    private final Map<String, Long> beats = new HashMap<>();
+
+    Bystanders(Stage stage, List<String> vms) {
+        this.stage = stage;
+        vms.forEach(vm -> hosts.put(vm, stage.hostOf(vm)));
+    }
+
+    /** Those of all other hosts. */
+    static Bystanders beside(Stage stage, Member host) {
+        return new Bystanders(stage, stage.vms().stream().filter(vm -> !stage.hostOf(vm).equals(host)).toList());
+    }
+
+    /** About once a second. A guest that was started anew counts its heartbeats from 1. */
+    void look() {
+        hosts.forEach((vm, host) -> GuestLog.read(host.serialLog(vm)).last().ifPresent(beat -> {
+            require(beat.n() >= beats.getOrDefault(vm, 0L), vm + " was started anew");
+            beats.put(vm, beat.n());
+        }));
+    }
+
+    /** When the fault has lasted for longer than a lease. */
+    void requireRunning() {
+        look();
+        long sinceNs = System.nanoTime() - LONGEST_SILENCE_NS;
+        hosts.forEach((vm, host) -> require(
+                stage.pulse().since(vm, sinceNs).equals(Optional.of(host)), vm + " has ended on " + host.name()));
+    }
+}

@@ -1,0 +1,74 @@
+package dev.stardust.cluster.registry;
+
+import org.apache.ratis.rpc.CallId;
+import org.apache.ratis.protocol.ClientId;
+import java.util.HashMap;
+import java.io.IOException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.Map;
+import java.util.Optional;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
+import org.apache.ratis.server.DivisionInfo;
+
+/** Has this peer give up leading when its disk stalls: the shell around {@link LogStallCore}. Touches no file itself. */
+final class LogStallWatch {
+    static final long TICK_MS = 250;
+
+    private static final Logger LOG = LoggerFactory.getLogger(LogStallWatch.class);
+
+    private final RaftHost host;
+    private final long electionMs;
+    private final LogStallCore core;
+    private final ClientId clientId = ClientId.randomId();
+
+    LogStallWatch(RaftHost host, long electionMs) {
+        this.host = host;
+        this.electionMs = electionMs;
+        // As long as the others would bear with a leader that is silent.
+        core = new LogStallCore(2 * electionMs);
+    }
+
+    void tick() {
+        try {
+            core.tick(System.nanoTime(), host.division().flatMap(this::log)).ifPresent(this::giveUp);
+        } catch (RuntimeException e) {
+            LOG.debug("the log cannot be looked at just now", e); // a thrown tick would be the last one
+        }
+    }
+
+    private Optional<LogStallCore.Log> log(RaftServer.Division division) {
+        DivisionInfo info = division.getInfo();
+        long[] matched = info.getFollowerMatchIndices();
+        if (matched == null) {
+            return Optional.empty();
+        }
+        // In the same order, unless members change in between.
+        List<ServerRpcProto> followers = info.getRoleInfoProto().getLeaderInfo().getFollowerInfoList();
+        RaftMembers.Membership members = RaftMembers.Membership.of(division.getRaftConf());
+        Map<String, Long> others = new HashMap<>();
+        for (int i = 0; i < Math.min(matched.length, followers.size()); i++) {
+            String id = followers.get(i).getId().getId().toStringUtf8();
+            if (members.votes(id)) {
+                others.put(id, matched[i]);
+            }
+        }
+        return Optional.of(new LogStallCore.Log(info.getCurrentTerm(), division.getRaftLog().getFlushIndex(), others));
+    }
+
+    private void giveUp(LogStallCore.Effect effect) {
+        RaftPeerId heir = effect instanceof LogStallCore.Effect.HandOver to ? RaftPeerId.valueOf(to.voter()) : null;
+        try {
+            var unused = host.server()
+                    .transferLeadershipAsync(new TransferLeadershipRequest(
+                            clientId, host.selfId(), host.groupId(), CallId.getAndIncrement(), heir, electionMs));
+            LOG.warn("this host's disk does not take the registry's log: {} is to lead", heir == null ? "another" : heir);
+        } catch (IOException e) {
+            LOG.warn("this host's disk does not take the registry's log, and it cannot give up leading", e);
+        }
+    }
+}
