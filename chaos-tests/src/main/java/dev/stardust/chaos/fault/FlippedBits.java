@@ -12,7 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
 
-/** Damages each chunk of an image in the store of a host that runs. No guest may get those bytes, and other hosts' must get the right ones. */
+/** Damages each chunk of an image in the store of a host that runs. Guests must get the right bytes, there and elsewhere. */
 final class FlippedBits {
     private FlippedBits() {}
 
@@ -31,11 +31,11 @@ final class FlippedBits {
             }
         }
         require(flipped > 0, "the image is not in " + segments);
-        boolean read = probe.isReadOn(host);
+        probe.requireReadOn(host);
         probe.requireReadOn(other);
         require(setAside.length() > setAsideBefore, host.name() + " has set no damaged chunk aside");
         probe.remove();
-        return flipped + " bits; a new guest there " + (read ? "read the right bytes" : "got a disk error");
+        return flipped + " bits; a new guest there read the right bytes";
     }
 
     /** One bit of each stamp in a file; gives how many. */

@@ -56,7 +56,7 @@ final class Probe {
     }
 
     /** Whether a guest there reads it all; if not, it was told of an error. Other bytes than the image's fail the run. */
-    boolean isReadOn(Member host) {
+    private boolean isReadOn(Member host) {
         job(
                 "/vms",
                 Map.of(

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import java.util.Optional;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
@@ -54,6 +55,11 @@ public final class SegmentReader implements AutoCloseable {
             throw new CorruptChunkException("chunk " + id + " has " + chunk.rawLength() + " bytes, not " + rawLength);
         }
         ChunkCodec.decode(chunk, address);
+    }
+
+    /** What the owner has said last of a chunk that was found damaged. */
+    public Optional<MendNote> mended(ChunkId id) {
+        return MendNote.read(folder, id);
     }
 
     private synchronized NativeFile file(int segment) throws IOException {

@@ -33,15 +33,29 @@ public final class ManifestVolume extends ExtentVolume {
      */
     public static ManifestVolume of(ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited)
             throws IOException {
-        if (!extents.store().equals(segments.store())) {
-            throw new IOException("the extent map points into chunk store " + extents.store() + ", not "
-                    + segments.store() + ": deploy the VM again");
-        }
+        requireSameStore(extents, segments);
         return new ManifestVolume(
                 extents,
                 (i, address) -> segments.read(
                         extents.segment(i), extents.recordOffset(i), extents.id(i), extents.length(i), address),
                 awaited);
+    }
+
+    /**
+     * As the other, but a read of a damaged chunk waits until the store's owner has mended it.
+     *
+     * @param damaged is told of such extents, again with each read, on the reading thread
+     */
+    public static ManifestVolume of(ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited, Consumer<int[]> damaged)
+            throws IOException {
+        requireSameStore(extents, segments);
+        return new ManifestVolume(extents, new MendingLoader(extents, segments, damaged, System::nanoTime), awaited);
+    }
+
+    private static void requireSameStore(ExtentMap extents, SegmentReader segments) throws IOException {
+        if (!extents.store().equals(segments.store())) {
+            throw new IOException("the extent map points into chunk store " + extents.store() + ", not "
+                    + segments.store() + ": deploy the VM again"); }
     }
 
     /** Serves a manifest's chunks from the store that has them, which is not closed by it. */

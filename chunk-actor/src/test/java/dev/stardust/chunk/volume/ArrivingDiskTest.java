@@ -1,5 +1,13 @@
 package dev.stardust.chunk.volume;
 
+import java.util.concurrent.atomic.AtomicLong;
+import dev.stardust.chunk.store.ChunkLocation;
+import dev.stardust.chunk.arrival.DiskMender;
+import java.util.Locale;
+import dev.stardust.chunk.store.MendNote;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import java.util.Optional;
+import java.io.RandomAccessFile;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -195,6 +203,61 @@ class ArrivingDiskTest {
             assertArrayEquals(part(2_000_000, 50_000), await(second, 2_000_000, 50_000));
             assertArrayEquals(part(2_000_000, 50_000), Disks.read(first, 2_000_000, 50_000));
         }
+    }
+
+    /** Brings the whole disk, and damages the chunk of its second extent here; gives where that begins in the disk. */
+    private int damage() throws Exception {
+        try (ManifestVolume disk = disk(NEVER_MS)) {
+            await(disk, 0, image.length);
+        }
+        ExtentMap.write(extents, imported.manifest(), imported.root(), here);
+        ChunkLocation at = here.locate(imported.manifest().id(1)).orElseThrow();
+        Path segment = here.folder().resolve(String.format(Locale.ROOT, "%08d.seg", at.segment()));
+        try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
+            file.seek(at.offset() + 1_000);
+            file.writeLong(0);
+        }
+        return (int) imported.manifest().offset(1);
+    }
+
+    private ManifestVolume mendedBy(DiskMender mender) throws IOException {
+        return ManifestVolume.of(ExtentMap.open(extents), segments, numbers -> {}, numbers -> mender.mend(imported.root(), numbers));
+    }
+
+    @Test
+    void aDamagedChunkIsBroughtAgainForItsReaderAndForTheStore() throws Exception {
+        int second = damage();
+        try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
+            assertArrayEquals(image, await(mendedBy(mender), 0, image.length));
+        }
+        assertArrayEquals(part(second, imported.manifest().length(1)), here.fetch(imported.manifest().id(1)));
+    }
+
+    @Test
+    void withoutAGoodCopyAReadFailsUntilThereIsOne() throws Exception {
+        int second = damage();
+        away = true;
+        try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
+            ManifestVolume disk = mendedBy(mender);
+            assertThrows(CorruptChunkException.class, () -> await(disk, second, 10));
+        }
+        away = false;
+        try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
+            // Of long ago, and no answer to this reader.
+            MendNote.of(Optional.empty()).write(here.folder(), imported.manifest().id(1));
+            assertArrayEquals(part(second, 10), await(mendedBy(mender), second, 10));
+        }
+    }
+
+    @Test
+    void aNodeThatSaysNothingOfDamageIsNotWaitedForForEver() throws Exception {
+        damage();
+        AtomicLong nowNs = new AtomicLong();
+        MendingLoader loader = new MendingLoader(ExtentMap.open(extents), segments, numbers -> {}, nowNs::get);
+        NativeBuffer chunk = new NativeBuffer(imported.manifest().length(1));
+        assertThrows(ChunksAwaitedException.class, () -> loader.load(1, chunk.address()));
+        nowNs.addAndGet(MendingLoader.PATIENCE_NS);
+        assertThrows(CorruptChunkException.class, () -> loader.load(1, chunk.address()));
     }
 
     @Test

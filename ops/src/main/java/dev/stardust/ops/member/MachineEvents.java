@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.arrival.DiskMender;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -23,11 +24,13 @@ final class MachineEvents implements WorkersListener {
     private volatile ActorRef<Migrations.Command> migrations;
     private final SharedDisks shared;
     private final DiskArrivals arrivals;
+    private final DiskMender mender;
     private final FirstReads firstReads;
     private volatile Runnable outbox = () -> {};
 
     /** Tells those of what readers of disks miss. */
-    MachineEvents(SharedDisks shared, DiskArrivals arrivals, FirstReads firstReads) {
+    MachineEvents(SharedDisks shared, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
+ this.mender = mender;
         this.shared = shared;
         this.arrivals = arrivals;
         this.firstReads = firstReads;
@@ -76,6 +79,8 @@ final class MachineEvents implements WorkersListener {
         } else if (name.equals(MissedExtents.AWAITED)) {
             MissedExtents.pass(body, arrivals::want);
             MissedExtents.pass(body, firstReads::read);
+        } else if (name.equals(MissedExtents.DAMAGED)) {
+            MissedExtents.pass(body, mender::mend);
         } else if (name.equals(Outbox.EVENT)) {
             outbox.run();
         } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
@@ -217,7 +218,7 @@ public final class Member implements AutoCloseable {
         RingTier ringTier = chunks.tier();
         DiskArrivals arrivals = opening(new DiskArrivals(store, ringTier, QUIET_MS));
         FirstReads firstReads = new FirstReads(registry, chunks::tier, arrivals, START_MS, blocking);
-        machineEvents = new MachineEvents(shared, arrivals, firstReads);
+        machineEvents = new MachineEvents(shared, arrivals, opening(new DiskMender(store, ringTier)), firstReads);
         workers =
                 opening(await("looking for running workers", Workers.open(workerSettings(), machineEvents, launcher)));
         logs = new SerialLogs(data.resolve("vms"), blocking);

@@ -7,17 +7,20 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
-/** In a worker: tells the node what a reader of a disk waits for that is not on this host yet. */
+/** In a worker: tells the node what a reader of a disk waits for that is not on this host yet, or is damaged there. */
 final class AwaitedExtents implements Consumer<int[]> {
     /** A node that was away has not heard it. */
     private static final long TELL_AGAIN_NS = TimeUnit.SECONDS.toNanos(1);
 
+    private final String event;
     private final ChunkId root;
     private final EventSink events;
     private final BitSet told = new BitSet();
     private long toldSinceNs = System.nanoTime();
 
-    AwaitedExtents(ChunkId root, EventSink events) {
+    /** @param event {@link MissedExtents#AWAITED} or {@link MissedExtents#DAMAGED} */
+    AwaitedExtents(String event, ChunkId root, EventSink events) {
+        this.event = event;
         this.root = root;
         this.events = events;
     }
@@ -35,7 +38,7 @@ final class AwaitedExtents implements Consumer<int[]> {
                 .toArray();
         if (fresh.length > 0) {
             IntStream.of(fresh).forEach(told::set);
-            events.emit(MissedExtents.AWAITED, new MissedExtents(root.toString(), fresh));
+            events.emit(event, new MissedExtents(root.toString(), fresh));
         }
     }
 }

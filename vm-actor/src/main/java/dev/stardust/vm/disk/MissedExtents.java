@@ -17,6 +17,9 @@ public record MissedExtents(String root, int[] extents) {
     /** The event that tells what is not on this host, and is waited for. */
     public static final String AWAITED = "awaitedExtents";
 
+    /** The event that tells what is damaged on this host, and is waited for. */
+    public static final String DAMAGED = "damagedExtents";
+
     static final int MOST = 2_048;
 
     /**
