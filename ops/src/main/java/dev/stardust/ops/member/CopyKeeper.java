@@ -1,5 +1,8 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.membership.HostDirectory;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.ring.Holders;
@@ -35,6 +38,7 @@ final class CopyKeeper implements AutoCloseable {
     private final long bytesPerSecond;
     private final CopyTimes times = new CopyTimes();
     private final ScheduledExecutorService thread = Daemons.one("copies");
+    private final Registry.Watch watch;
 
     /** Who had this host's chunks when they were last all in place; null if that is not known. */
     private Holders copied;
@@ -46,11 +50,17 @@ final class CopyKeeper implements AutoCloseable {
     private boolean isCountTold;
 
     /** @param bytesPerSecond 0 if it is to copy nothing */
-    CopyKeeper(String host, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {
+    CopyKeeper(String host, Registry registry, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {
         this.host = host;
         this.catalog = catalog;
         this.chunks = chunks;
         this.bytesPerSecond = bytesPerSecond;
+        // A host may come and go between two looks, as while a pass runs.
+        watch = registry.watch(HostDirectory.ALIVE, event -> {
+            if (event instanceof WatchEvent.Written alive) {
+                times.lives(alive.entry().key().substring(HostDirectory.ALIVE.length()));
+            }
+        });
         var unused = thread.scheduleWithFixedDelay(this::look, LOOK_S, LOOK_S, TimeUnit.SECONDS);
     }
 
@@ -63,7 +73,11 @@ final class CopyKeeper implements AutoCloseable {
             if (!ring.members().contains(host)) {
                 return;
             }
-            CopyEntry told = picture.find(Kind.COPIES, host).orElse(NONE);
+            CopyEntry written = picture.find(Kind.COPIES, host).orElse(NONE);
+            CopyEntry told = times.standing(written, due);
+            if (times.cameAndWent(told, due)) {
+                copied = null;
+            }
             boolean begins = times.begins(told, due, nowMs());
             if (told.percent() == 100 && told.epoch() == ring.epoch()) {
                 copied = new Holders(ring, without(ring.members(), told.away()));
@@ -77,8 +91,8 @@ final class CopyKeeper implements AutoCloseable {
                 countedFor = due;
                 isCountTold = false;
             }
-            if (!isCountTold) {
-                tell(told);
+            if (!isCountTold || !told.equals(written)) {
+ tell(told);
             }
             if (begins) {
                 copy(new CopyPass(chunks, ring, picture.living(), bytesPerSecond), due);
@@ -111,7 +125,7 @@ final class CopyKeeper implements AutoCloseable {
             single.anew();
             pass.run((done, total) -> tell(due.at((int) (99 * done / Math.max(1, total)), "")), single::given);
             copied = pass.holders();
-            tell(due.at(100, ""));
+            tell(times.standing(due.at(100, ""), due));
         } catch (IOException e) {
             if (!thread.isShutdown()) {
                 LOG.warn("{}", e.getMessage());
@@ -142,6 +156,7 @@ final class CopyKeeper implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        watch.close();
+thread.shutdownNow();
     }
 }

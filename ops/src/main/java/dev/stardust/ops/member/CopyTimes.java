@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
 import dev.stardust.vm.catalog.CopyEntry;
 
 /** When a host gives out copies, as a plain state machine; times are milliseconds of a clock that never goes back. */
@@ -12,8 +14,30 @@ public final class CopyTimes {
 
     static final long AFTER_FAILURE_MS = 60_000;
 
+    /** Hosts that have lived at some time since the last pass began. */
+    private final Set<String> lived = ConcurrentHashMap.newKeySet();
+
     private CopyEntry seen;
     private long dueMs;
+
+    /** That host lives, be it for a moment. For any thread. */
+    public void lives(String host) {
+        lived.add(host);
+    }
+
+    /**
+     * What still holds of what this host has said. A pass that left a host out is void once that has been back, also if it is
+     * away again: it may have been given one of the two copies of what came meanwhile.
+     */
+    public CopyEntry standing(CopyEntry told, CopyEntry due) {
+        told.away().stream().filter(host -> !due.away().contains(host)).forEach(lived::add);
+        return told.away().stream().anyMatch(lived::contains) ? told.at(0, told.problem()) : told;
+    }
+
+    /** Whether a host that the last pass left out has been back, and is away again. */
+    boolean cameAndWent(CopyEntry told, CopyEntry due) {
+        return told.away().stream().anyMatch(host -> lived.contains(host) && due.away().contains(host));
+    }
 
     /**
      * Whether to begin now.
@@ -32,7 +56,11 @@ public final class CopyTimes {
             dueMs = staysAway ? Math.min(dueMs, nextMs) : nextMs;
             seen = due;
         }
-        return told.percentOf(due) < 100 && nowMs >= dueMs;
+        boolean begins = standing(told, due).percentOf(due) < 100 && nowMs >= dueMs;
+        if (begins) {
+            lived.clear();
+        }
+        return begins;
     }
 
     /** It has ended; should that not have done it, it is tried again. */

@@ -259,7 +259,7 @@ public final class Member implements AutoCloseable {
                 () -> NodeGuardian.create(this),
                 credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
-        opened.push(new CopyKeeper(identity.hostId(), catalog, chunks, (long) settings.copyMibs() << 20));
+        opened.push(new CopyKeeper(identity.hostId(), registry, catalog, chunks, (long) settings.copyMibs() << 20));
         opening(keepers).begin(this);
     }
 

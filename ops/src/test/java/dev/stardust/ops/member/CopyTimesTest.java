@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -33,5 +34,22 @@ class CopyTimesTest {
         times.ended(CopyTimes.AFTER_CHANGE_MS);
         assertFalse(times.begins(ALL.at(0, "full"), ALL, CopyTimes.AFTER_FAILURE_MS));
         assertTrue(times.begins(ALL.at(0, "full"), ALL, 2 * CopyTimes.AFTER_FAILURE_MS));
+    }
+
+    @Test
+    void copiesAreNotInPlaceAfterADeadHostWasBackForAMoment() {
+        CopyEntry without = new CopyEntry(3, Set.of("b"), 0, "");
+        CopyEntry done = without.at(100, "");
+        assertFalse(times.begins(done, without, 0));
+        assertFalse(times.begins(done, ALL, 1_000));
+        assertFalse(times.begins(done, without, 2_000));
+        assertEquals(0, times.standing(done, without).percentOf(without));
+        assertTrue(times.cameAndWent(done, without));
+
+        assertTrue(times.begins(done, without, 2_000 + CopyTimes.AFTER_CHANGE_MS));
+        times.lives("c");
+        assertEquals(done, times.standing(done, without));
+        times.lives("b");
+        assertEquals(0, times.standing(done, without).percent(), "while that pass ran");
     }
 }
