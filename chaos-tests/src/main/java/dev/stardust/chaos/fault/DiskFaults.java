@@ -1,5 +1,6 @@
 package dev.stardust.chaos.fault;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import static dev.stardust.chaos.ToolException.require;
 
 import dev.stardust.ops.demo.LocalCluster;
@@ -25,6 +26,11 @@ final class DiskFaults {
         String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> SmallDisks.fill(host))
                 .orElse("they stayed");
         Member other = stage.otherThan(host);
+        LocalCluster.await(host.name() + " is known to be full, or dead", Stage.LIMIT_MS, () -> {
+            JsonNode cluster = stage.nodes().client(other).get("/cluster");
+            return cluster.path("full").path(0).asText().equals(host.name())
+                    || cluster.path("alive").asInt() < cluster.path("hosts").asInt();
+        });
         Probe probe = stage.probe(other);
         probe.requireReadOn(other);
         require(!LocalCluster.nodeProcesses(host).isEmpty(), host.name() + " has ended on its full disk");

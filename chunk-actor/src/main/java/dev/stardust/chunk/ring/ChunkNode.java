@@ -1,5 +1,7 @@
 package dev.stardust.chunk.ring;
 
+import java.util.Comparator;
+import java.util.function.Supplier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
@@ -46,6 +48,7 @@ public final class ChunkNode implements AutoCloseable {
     private final ChunkClient client;
     private final Set<Supply> supplies = ConcurrentHashMap.newKeySet();
     private final Map<String, Long> suspectSinceNs = new ConcurrentHashMap<>();
+    private volatile Supplier<Set<String>> full = Set::of;
 
     /** With the default time-out. */
     public ChunkNode(String host, ChunkStore store, StreamTransport transport, RingView ring, ChunkPeers peers) {
@@ -75,6 +78,15 @@ public final class ChunkNode implements AutoCloseable {
         this.inbox = new ChunkInbox(transport);
         this.client = new ChunkClient(
                 host, peers, inbox, handshake -> new ChunkOutbox(transport, handshake, timeoutMs), timeoutMs);
+    }
+
+    /** From now on these hosts, whose disks are full, are given chunks only where too few others live. */
+    public void sparing(Supplier<Set<String>> hosts) {
+        full = hosts;
+    }
+
+    Set<String> full() {
+        return full.get();
     }
 
     /** The actor that serves other hosts. */
@@ -182,6 +194,16 @@ public final class ChunkNode implements AutoCloseable {
             (likely(member) ? order : unlikely).add(member);
         }
         order.addAll(unlikely);
+        return order;
+    }
+
+    /** The same for what is to be stored: hosts whose disk is full come after those that have room. */
+    List<String> takers(HashRing by, int shard) {
+        List<String> order = order(by, shard);
+        Set<String> spared = full();
+        if (!spared.isEmpty()) {
+            order.sort(Comparator.comparing(member -> spared.contains(member) || !likely(member)));
+        }
         return order;
     }
 

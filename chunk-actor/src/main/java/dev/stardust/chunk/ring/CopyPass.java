@@ -25,7 +25,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Offers each chunk of this host to the hosts that should have it: the first of its shard's order that live. Only what they lack is read and
+ * Offers each chunk of this host to the hosts that should have it: the first of its shard's order that live and have room. Only what they lack is read and
  * sent; nothing is deleted.
  */
 public final class CopyPass {
@@ -41,7 +41,9 @@ public final class CopyPass {
     public CopyPass(ChunkNode node, HashRing ring, Set<String> living, long bytesPerSecond) {
         this.node = node;
         this.ring = ring;
-        this.holders = new Holders(ring, living);
+        Set<String> roomy = new HashSet<>(living);
+        roomy.removeAll(node.full());
+        this.holders = new Holders(ring, roomy.size() < ring.snapshot().replication() ? living : roomy);
         this.bytesPerSecond = bytesPerSecond;
     }
 

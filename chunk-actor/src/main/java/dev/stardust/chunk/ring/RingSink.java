@@ -76,7 +76,7 @@ final class RingSink implements ChunkSink {
         HashRing ring = node.currentRing();
         int shard = ChunkNode.shardOf(id);
         int copies = ring.owners(shard).size();
-        List<String> hosts = node.order(ring, shard).subList(0, copies);
+        List<String> hosts = node.takers(ring, shard).subList(0, copies);
         boolean mine = hosts.contains(node.host());
         if (mine && copies == 1) {
             return zstdLevel == node.store().zstdLevel() || node.store().has(id)
@@ -205,7 +205,7 @@ final class RingSink implements ChunkSink {
             HashRing ring = node.currentRing();
             Map<String, List<Item>> byHost = new HashMap<>();
             for (Item item : batch.items()) {
-                String other = node.order(ring, ChunkNode.shardOf(item.chunk.id())).stream()
+                String other = node.takers(ring, ChunkNode.shardOf(item.chunk.id())).stream()
                         .filter(host -> !item.tried.contains(host))
                         .findFirst()
                         .orElse(null);

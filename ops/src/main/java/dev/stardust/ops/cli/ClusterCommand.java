@@ -87,6 +87,9 @@ final class ClusterCommand {
                         "          no majority answers, and the rest is as known last: start the nodes that are down, or see 'stardust cluster recover'");
             }
             out.println("hosts     " + s.alive() + " alive of " + s.hosts());
+            if (s.full() != null && !s.full().isEmpty()) {
+                out.println("full      " + String.join(", ", s.full()) + ": no VMs, volumes or copies go there until space is freed");
+            }
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");
             out.println("VMs       " + s.vms());
             out.println("images    " + s.images());

@@ -214,7 +214,8 @@ public final class Member implements AutoCloseable {
         opened.push(registry.watch("", this::noteLostLease));
         chunks = opening(new ChunkNode(
                 identity.hostId(), store, transport, ring, ChunkPeers.of(directory, () -> node.classicSystem())));
-        SharedDisks shared = sharedDisks(data);
+        chunks.sparing(() -> catalog.now().full());
+SharedDisks shared = sharedDisks(data);
         RingTier ringTier = chunks.tier();
         DiskArrivals arrivals = opening(new DiskArrivals(store, ringTier, QUIET_MS));
         FirstReads firstReads = new FirstReads(registry, chunks::tier, arrivals, START_MS, blocking);
@@ -260,7 +261,8 @@ public final class Member implements AutoCloseable {
                 credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), registry, catalog, chunks, (long) settings.copyMibs() << 20));
-        opening(keepers).begin(this);
+        opened.push(SpaceKeeper.start(identity.hostId(), registry, keepers.events(), data));
+opening(keepers).begin(this);
     }
 
     /** Takes a second where there is a KVM, during which the other parts start. */

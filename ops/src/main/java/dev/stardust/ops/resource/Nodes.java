@@ -156,6 +156,7 @@ public final class Nodes {
      * @param chunks on the node that is asked
      * @param storedBytes likewise
      * @param copying empty when all living hosts have given out their copies
+     * @param full names of the hosts whose disk is full
      */
     public record Cluster(
             String uuid,
@@ -171,7 +172,12 @@ public final class Nodes {
             Integer replication,
             List<Copying> copying,
             Boolean tls,
-            SingleCopies singleCopies) {
+            SingleCopies singleCopies, List<String> full) {
+        /** As a version tells it that knows of no full disks. */
+        public Cluster(String uuid, String leader, long term, int hosts, int alive, int vms, int images, long chunks, long storedBytes,
+                Long ringEpoch, Integer replication, List<Copying> copying, Boolean tls, SingleCopies singleCopies) {
+            this(uuid, leader, term, hosts, alive, vms, images, chunks, storedBytes, ringEpoch, replication, copying, tls, singleCopies, null);
+        }
         /** As a version tells it that counts no copies. */
         public Cluster(
                 String uuid,

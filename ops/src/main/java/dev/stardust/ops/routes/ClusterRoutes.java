@@ -94,8 +94,8 @@ final class ClusterRoutes {
                     ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
                             .orElse(null),
                     member.speaksTls(),
-                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
-                            .orElse(null));
+                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture))).orElse(null),
+ picture.full().stream().map(picture::hostName).sorted().toList());
         });
     }
 
@@ -161,9 +161,16 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE -> cutOff ? "as known last: no majority answers" : view.drained() ? "drained" : "";
+                    case ALIVE -> cutOff ? "as known last: no majority answers" : remark(view);
                     case STOPPED -> "its node was stopped; its VMs run on";
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
                 });
+    }
+
+    private static String remark(HostView view) {
+        if (view.diskFull()) {
+            return view.drained() ? "drained; its disk is full" : "its disk is full";
+        }
+        return view.drained() ? "drained" : "";
     }
 }

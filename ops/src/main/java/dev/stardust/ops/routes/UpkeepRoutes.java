@@ -80,7 +80,7 @@ final class UpkeepRoutes {
                     name,
                     vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()),
                     vm.host(),
-                    reasons.where(),
+                    reasons.where() + reasons.trouble(),
                     picture.vms().get(name).ruled().restartWords(),
                     reasons.death(member.registry().voters().size(), Instant.now()),
                     reasons.balance(),

@@ -228,7 +228,7 @@ final class VolumeContentRoutes {
         return catalog()
                 .change("making volume " + name, now -> {
                     VolumeRoutes.requireNew(now, name);
-                    VolumeRoutes.requireUndrained(now, volume.host());
+                    VolumeRoutes.requireTakesVolumes(now, volume.host());
                     return put(now, name, volume.filled(false));
                 })
                 .thenCompose(made -> ask(picture, Verb.MAKE, name, volume, volume.origin())

@@ -58,7 +58,7 @@ final class VolumeRoutes {
         return member.catalog().change("making volume " + name, picture -> {
             requireNew(picture, name);
             String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
-            requireUndrained(picture, host);
+            requireTakesVolumes(picture, host);
             VolumeEntry volume = new VolumeEntry(host, sizeMib);
             return new Change<>(
                     List.of(picture.unchanged(Kind.VOLUMES, name)),
@@ -67,7 +67,12 @@ final class VolumeRoutes {
         });
     }
 
-    static void requireUndrained(Picture picture, String host) {
+    static void requireTakesVolumes(Picture picture, String host) {
+        if (picture.full().contains(host)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + picture.hostName(host) + " has a full disk: free space there, or name another by --host");
+        }
         if (picture.find(Kind.DRAINS, host).isPresent()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

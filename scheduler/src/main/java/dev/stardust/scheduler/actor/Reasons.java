@@ -55,6 +55,11 @@ public record Reasons(Picture picture, String name) {
         });
     }
 
+    /** What is wrong with its host, in words that follow those of {@link #where}; empty if nothing is. */
+    public String trouble() {
+        return picture.full().contains(place().host()) ? "; that host's disk is full now" : "";
+    }
+
     /** What becomes of it when its host dies, or why it waits since that has. */
     public String death(int voters, Instant now) {
         Optional<String> waits = FailoverPlan.of(picture, now).stream()

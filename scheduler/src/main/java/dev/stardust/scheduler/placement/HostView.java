@@ -29,6 +29,7 @@ import java.util.Set;
  * @param volumes names of the volumes that are on it
  * @param drained whether it is to get no more VMs
  * @param labels what VMs may require or prefer
+ * @param diskFull whether its disk takes nothing more
  */
 public record HostView(
         String id,
@@ -40,12 +41,17 @@ public record HostView(
         List<String> hypervisors,
         Map<String, Integer> groups,
         Set<String> volumes,
-        boolean drained,
-        Map<String, String> labels) {
+        boolean drained, Map<String, String> labels, boolean diskFull) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
         groups = Map.copyOf(groups);
         volumes = Set.copyOf(volumes);
+    }
+
+    /** One whose disk has room. */
+    public HostView(String id, String name, HostState state, int memoryMib, int usedMib, int vms, List<String> hypervisors,
+            Map<String, Integer> groups, Set<String> volumes, boolean drained, Map<String, String> labels) {
+        this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, drained, labels, false);
     }
 
     /** One that takes VMs. */
@@ -66,6 +72,9 @@ public record HostView(
     public Optional<String> closed() {
         if (state != HostState.ALIVE) {
             return Optional.of(state.words());
+        }
+        if (diskFull) {
+            return Optional.of("has a full disk until space is freed there, as by 'stardust prune'");
         }
         return drained ? Optional.of("is drained until 'stardust node ready " + name + "'") : Optional.empty();
     }
@@ -105,7 +114,7 @@ public record HostView(
                         groups.getOrDefault(id, Map.of()),
                         volumes.getOrDefault(id, Set.of()),
                         picture.all(Kind.DRAINS).containsKey(id),
-                        picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()))));
+                        picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()), picture.full().contains(id))));
         return views;
     }
 
@@ -207,7 +216,6 @@ public record HostView(
                 hypervisors,
                 more,
                 moreVolumes,
-                drained,
-                labels);
-    }
+                drained, labels, diskFull);
+}
 }

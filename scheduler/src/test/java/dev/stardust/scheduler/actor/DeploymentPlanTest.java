@@ -94,6 +94,22 @@ final class DeploymentPlanTest {
                 HostView.of(after).stream().map(h -> h.usedMib()).toList());
     }
 
+    private static RegistryState with(Op... ops) {
+        return RegistryState.EMPTY.apply(TERM, 1, new Txn("with", List.of(), List.of(ops))).state();
+    }
+
+    private static List<String> hosts(DeploymentPlan plan) {
+        return plan.changes().stream().map(VmChange::host).toList();
+    }
+
+    @Test
+    void aHostWhoseDiskIsFullGetsNoVm() {
+        RegistryState full = with(Kind.FULL.put("a", true));
+        assertEquals(List.of("b", "b"), hosts(plan(picture(full, "a", "b"), "d", List.of(vm("x", 64), vm("y", 64)))));
+        String refusal = assertThrows(ClusterException.class, () -> plan(picture(full, "a"), "d", List.of(vm("x", 64)))).getMessage();
+        assertTrue(refusal.contains("has a full disk"), refusal);
+    }
+
     @Test
     void aDecisionOfAnOlderTermDoesNotApply() {
         Deploy wish = Deploy.of("d", List.of(vm("x", 256)), DeployOptions.CAREFUL, null);

@@ -38,6 +38,9 @@ public final class Kind<T> {
     /** Whether the workers of a host's guarded VMs end with its lease. */
     public static final Kind<Boolean> FENCED = json("fenced/", Boolean.class);
 
+    /** The living hosts whose disk is full; each goes with its host's lease. */
+    public static final Kind<Boolean> FULL = json("full/", Boolean.class);
+
     public static final Kind<GuardEntry> GUARDS = json("guards/", GuardEntry.class);
     public static final Kind<ArrivalEntry> ARRIVALS = json("arrivals/", ArrivalEntry.class);
 
@@ -96,8 +99,7 @@ public final class Kind<T> {
             REMOVED,
             COPIES,
             LABELS,
-            FENCED,
-            GUARDS,
+            FENCED, FULL, GUARDS,
             ARRIVALS,
             LEFT_BEHIND,
             RECLAIMS,

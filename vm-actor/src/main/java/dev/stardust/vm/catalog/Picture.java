@@ -169,6 +169,11 @@ public final class Picture {
         return new Kernels(all(Kind.KERNELS), all(Kind.SETTINGS).get(Kind.DEFAULT_KERNEL));
     }
 
+    /** Ids of the living hosts whose disk is full. */
+    public Set<String> full() {
+        return all(Kind.FULL).keySet();
+    }
+
     /** What is known of a host's node. */
     public HostState stateOf(String host) {
         return living().contains(host)

@@ -37,7 +37,7 @@ public final class Roots {
             Kind.DRAINS,
             Kind.COPIES,
             Kind.LABELS,
-            Kind.FENCED,
+            Kind.FENCED, Kind.FULL,
             Kind.GUARDS,
             Kind.ARRIVALS,
             Kind.LEFT_BEHIND,
