@@ -110,6 +110,7 @@ class UpkeepTest {
         operator.out("cluster set cpu-baseline host");
         assertEquals(
                 "X86_64_V2", cluster.api().get("/vms/there").findPath("cpu").asText());
+        assertTrue(operator.out("inspect there").matches("(?s).*\ncpu +x86-64-v2\n.*"));
         List.of("there", "like", "apart").forEach(vm -> works(vm, "node-1"));
 
         long unknown = sent("there", "node-2");

@@ -1,5 +1,8 @@
 package dev.stardust.hypervisor.kvm;
 
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
 import java.util.List;
 
 /**
@@ -80,6 +83,26 @@ public enum CpuTemplate {
         this.extendedEbx = extendedEbx;
         this.xsaveEax = xsaveEax;
         this.amdEcx = amdEcx;
+    }
+
+    /** As users write it, and compilers and glibc name the levels: x86-64-v2. */
+    public String label() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    /** The one with that {@link #label}. */
+    public static Optional<CpuTemplate> labelled(String label) {
+        return Stream.of(values()).filter(template -> template.label().equals(label)).findFirst();
+    }
+
+    /** The labels of all. */
+    public static List<String> labels() {
+        return Stream.of(values()).map(CpuTemplate::label).toList();
+    }
+
+    /** The levels that a host has not whose KVM offers that. */
+    public static List<CpuTemplate> lackedBy(Cpuid host) {
+        return Stream.of(values()).filter(template -> template != HOST && template.level().missingOn(host) != null).toList();
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -48,7 +49,8 @@ public final class KvmProof {
                 return KvmSupport.none("whether KVM runs guests here was not found out within " + limitS + " s");
             }
             String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            String[] parts = said.strip().split(" ", PARTS);
+            List<String> lines = said.strip().lines().toList();
+            String[] parts = lines.isEmpty() ? new String[0] : lines.get(0).strip().split(" ", PARTS);
             if (process.exitValue() != 0 || parts.length < 2) {
                 return KvmSupport.none(
                         "the process that tried KVM ended with code " + process.exitValue() + ", before it could tell");
@@ -56,7 +58,8 @@ public final class KvmProof {
             return new KvmSupport(
                     Boolean.parseBoolean(parts[0]),
                     Boolean.parseBoolean(parts[1]),
-                    parts.length < PARTS ? "" : parts[2]);
+                    parts.length < PARTS ? "" : parts[2],
+ lines.stream().skip(1).flatMap(level -> CpuTemplate.labelled(level).stream()).toList());
         } catch (IOException e) {
             return KvmSupport.none("KVM could not be tried: " + e.getMessage());
         } catch (InterruptedException e) {
@@ -70,7 +73,7 @@ public final class KvmProof {
     }
 
     /**
-     * Prints {@code USABLE LINUX WHY}.
+     * Prints {@code USABLE LINUX WHY}, and a line for each level of CPU that is lacking.
      *
      * @param args a folder where files may be put; without one, one is made
      */
@@ -82,7 +85,8 @@ public final class KvmProof {
         }
         System.out.println(found.usable() + " " + found.linux() + " "
                 + String.valueOf(found.why()).replaceAll("\\s+", " "));
-        System.out.flush();
+        found.lacks().forEach(level -> System.out.println(level.label()));
+System.out.flush();
         // Whatever KVM still holds up must not hold up the answer.
         Runtime.getRuntime().halt(0);
     }

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -17,8 +18,9 @@ import java.util.concurrent.TimeUnit;
  * @param usable whether guests run on it at all
  * @param linux whether Linux does, which takes more than a KVM that emulates kernel code may have
  * @param why why not, empty if both hold
+ * @param lacks the levels of CPU that it cannot show to guests
  */
-public record KvmSupport(boolean usable, boolean linux, String why) {
+public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemplate> lacks) {
     private static final long LIMIT_MS = 5_000;
     private static final long LOOK_MS = 2;
 
@@ -29,6 +31,11 @@ public record KvmSupport(boolean usable, boolean linux, String why) {
 
     /** A guest that says something when all is well. */
     private record Guest(String kernel, int memoryMib, String arguments, String says) {}
+
+    /** One of which no level is known to be lacking. */
+    public KvmSupport(boolean usable, boolean linux, String why) {
+        this(usable, linux, why, List.of());
+    }
 
     /** That of a host whose KVM may not be used. */
     public static KvmSupport none(String why) {
@@ -42,14 +49,14 @@ public record KvmSupport(boolean usable, boolean linux, String why) {
      */
     public static KvmSupport find(Path folder) {
         try {
-            KvmSystem.shared();
+            List<CpuTemplate> lacks = CpuTemplate.lackedBy(KvmSystem.shared().supportedCpuid());
             String failure = run(PROBE, folder);
             if (failure.isEmpty()) {
-                return new KvmSupport(true, true, "");
+                return new KvmSupport(true, true, "", lacks);
             }
             String worse = run(TEST_GUEST, folder);
             return worse.isEmpty()
-                    ? new KvmSupport(true, false, "KVM does not run what Linux's kernel takes: " + failure)
+                    ? new KvmSupport(true, false, "KVM does not run what Linux's kernel takes: " + failure, lacks)
                     : none("KVM runs no guest: " + worse);
         } catch (IOException e) {
             return none("no guest could be tried: " + e);

@@ -134,4 +134,10 @@ class CpuTemplateTest {
         Cpuid once = template.applyTo(ICE_LAKE);
         assertEquals(once.leaves(), template.applyTo(once).leaves());
     }
+
+    @Test
+    void aHostIsToldWhichLevelsItLacks() {
+        assertEquals(List.of(), CpuTemplate.lackedBy(ICE_LAKE));
+        assertEquals(List.of(CpuTemplate.X86_64_V3), CpuTemplate.lackedBy(NEHALEM));
+    }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
@@ -18,6 +19,7 @@ class KvmProofTest {
     @Test
     void whatTheProcessFoundOutIsTaken() {
         assertEquals(new KvmSupport(true, true, ""), answer("echo 'true true '"));
+        assertEquals(new KvmSupport(true, true, "", List.of(CpuTemplate.X86_64_V3)), answer("echo 'true true '; echo x86-64-v3"));
         assertEquals(new KvmSupport(true, false, "no cmpxchg16b here"), answer("echo 'true false no cmpxchg16b here'"));
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.ops.resource.Vms;
@@ -36,11 +37,16 @@ final class InspectCommand extends AskCommand<JsonNode> {
             if (field.getKey().equals("devices")) {
                 continue;
             }
-            out.printf("%-14s %s%n", field.getKey(), text(field.getValue()));
-        }
+            out.printf("%-14s %s%n", field.getKey(), field.getKey().equals("cpu") ? cpu(field.getValue().asText()) : text(field.getValue()));
+}
         if (!answer.path("devices").isEmpty()) {
             devices(answer.path("devices")).print(out);
         }
+    }
+
+    /** As users write it; the API has the constant's name. */
+    private static String cpu(String name) {
+        return Stream.of(CpuTemplate.values()).filter(cpu -> cpu.name().equals(name)).map(CpuTemplate::label).findFirst().orElse(name);
     }
 
     /** A list as its entries, each of them as its fields. */

@@ -348,7 +348,7 @@ opening(keepers).begin(this);
                 hypervisors.kvm().linux(),
                 WireVersion.CURRENT,
                 true,
-                HostEntry.LEVEL);
+                HostEntry.LEVEL, hypervisors.lackedCpus());
         String bootId = UUID.randomUUID().toString();
         leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
         List<Op> enter = List.of(

@@ -90,8 +90,17 @@ public final class Upkeep {
     /** Bytes, by the names of hosts. */
     public record Freed(Map<String, Long> bytes) {}
 
-    /** A setting. */
-    public record Setting(String name, String value) {}
+    /**
+     * A setting.
+     *
+     * @param warning what whoever has just set it has to know, or missing
+     */
+    public record Setting(String name, String value, String warning) {
+        /** One without a warning. */
+        public Setting(String name, String value) {
+            this(name, value, null);
+        }
+    }
 
     /** What it is to be. */
     public record Value(@Needed String value) {}

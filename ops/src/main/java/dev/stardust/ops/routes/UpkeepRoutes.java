@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -159,7 +160,8 @@ final class UpkeepRoutes {
                 .catalog()
                 .change(
                         "setting " + setting.label(),
-                        picture -> new Change<>(List.of(), List.of(write), new Setting(setting.label(), value)));
+                        picture -> new Change<>(List.of(), List.of(write), new Setting(setting.label(), value,
+ setting == ClusterSetting.CPU_BASELINE ? CpuBaseline.warning(value, picture).orElse(null) : null)));
     }
 
     private CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -382,8 +383,7 @@ public final class DeploymentPlan {
                 host -> picture.costMib(vm, host) - picture.costMib(step.before(), host),
                 picture.hostName(step.place().host()),
                 vm.spec().needs(),
-                vm.group().equals(step.before().group()) ? "" : vm.group(),
-                itsVolumes);
+                vm.group().equals(step.before().group()) ? "" : vm.group(), itsVolumes, Rules.NONE, Map.of(), Set.of(), host -> picture.unfit(vm, host));
     }
 
     private void addGone() {

@@ -70,7 +70,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
         picture.requireMovable(name);
-        target.closed().or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
+        target.closed().or(() -> picture.unfit(vm, target.id())).or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
             throw new ClusterException(
                     ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
         });

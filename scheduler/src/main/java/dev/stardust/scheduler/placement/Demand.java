@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.placement;
 
+import java.util.function.Function;
+import java.util.Optional;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -23,6 +25,7 @@ import java.util.stream.Collectors;
  * @param volumes names of the volumes it has; where one of them is, it has to run
  * @param liking by the ids of some hosts, how much emptier they count, as a share of their memory
  * @param shunned ids of hosts that still have another VM of its name
+ * @param unfitOn why the CPU of the host of that id is none for it
  */
 public record Demand(
         String vm,
@@ -33,12 +36,18 @@ public record Demand(
         Set<String> volumes,
         Rules rules,
         Map<String, Double> liking,
-        Set<String> shunned) {
+        Set<String> shunned, Function<String, Optional<String>> unfitOn) {
     /** For the host of the VM that it is to be with: more than any other can be emptier. */
     static final double BESIDE = 2;
 
     public Demand {
         volumes = Set.copyOf(volumes);
+    }
+
+    /** One that any CPU will do for. */
+    public Demand(String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes, Rules rules,
+            Map<String, Double> liking, Set<String> shunned) {
+        this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, any -> Optional.empty());
     }
 
     /** One without rules. */
@@ -65,19 +74,19 @@ public record Demand(
                 picture.all(Kind.LEFT_BEHIND).keySet().stream()
                         .filter(key -> key.endsWith("/" + name))
                         .map(key -> key.substring(0, key.indexOf('/')))
-                        .collect(Collectors.toSet()));
+                        .collect(Collectors.toSet()), host -> picture.unfit(vm, host));
     }
 
     /** The same that has to be on that host, if one is named, and where these volumes are. */
     public Demand bound(String hostName, Set<String> itsVolumes) {
-        return new Demand(vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned);
+        return new Demand(vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned, unfitOn);
     }
 
     /** The same that likes these hosts too. */
     public Demand liking(Map<String, Double> more) {
         Map<String, Double> all = new HashMap<>(more);
         liking.forEach((id, share) -> all.merge(id, share, Math::max));
-        return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned);
+        return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned, unfitOn);
     }
 
     /** The order in which VMs that leave a host get room: by priority, then the largest, since small ones fit into what is left. */

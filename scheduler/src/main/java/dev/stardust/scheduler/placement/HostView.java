@@ -155,7 +155,7 @@ public record HostView(
             return Optional.of("has no " + demand.hypervisor() + ", only "
                     + (hypervisors.isEmpty() ? "nothing" : String.join(", ", hypervisors)));
         }
-        return forbidden(demand).or(() -> full(demand.mibOn().applyAsInt(id)));
+        return demand.unfitOn().apply(id).or(() -> forbidden(demand)).or(() -> full(demand.mibOn().applyAsInt(id)));
     }
 
     /** The same by the VM's rules alone. */

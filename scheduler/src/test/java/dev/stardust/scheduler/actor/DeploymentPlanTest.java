@@ -1,5 +1,9 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.CpuBaseline;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
+import dev.stardust.vm.spec.Hypervisor;
+import java.util.Optional;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -39,20 +43,13 @@ final class DeploymentPlanTest {
     private static final long TERM = 7;
 
     private static VmEntry vm(String name, int memoryMib) {
+        return vm(name, memoryMib, Cpus.ONE);
+    }
+
+    private static VmEntry vm(String name, int memoryMib, Cpus cpus) {
         return new VmEntry(
                 new ResolvedSpec(
-                        name,
-                        memoryMib,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        "d/web"),
+                        name, memoryMib, cpus, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "d/web"),
                 "d",
                 "",
                 null,
@@ -108,6 +105,22 @@ final class DeploymentPlanTest {
         assertEquals(List.of("b", "b"), hosts(plan(picture(full, "a", "b"), "d", List.of(vm("x", 64), vm("y", 64)))));
         String refusal = assertThrows(ClusterException.class, () -> plan(picture(full, "a"), "d", List.of(vm("x", 64)))).getMessage();
         assertTrue(refusal.contains("has a full disk"), refusal);
+    }
+
+    @Test
+    void aHostThatLacksALevelOfCpuIsNamedAndGetsNoVmOfThat() {
+        HostEntry old = new HostEntry("old", HostAddress.ofPortBase("127.0.0.1", 7700), 8192, 2, null, false, 2, true, 1,
+                Map.of(Hypervisor.KVM, List.of("x86-64-v3")));
+        RegistryState state = with(Kind.HOSTS.put("old", old), Kind.ALIVE.put("old", "boot"));
+        Picture picture = picture(state, "new");
+        assertEquals(List.of("old"), hosts(plan(picture, "d", List.of(vm("x", 64, new Cpus(1, CpuTemplate.X86_64_V2))))));
+        DeploymentPlan plan = plan(picture, "d", List.of(vm("x", 64, new Cpus(1, CpuTemplate.X86_64_V3))));
+        assertEquals(List.of("new"), hosts(plan));
+
+        String why = new Reasons(picture(state.apply(TERM, 2, txn("r1", plan)).state(), "new"), "x").hosts().get("old");
+        assertTrue(why.startsWith("lacks the CPU level x86-64-v3 on kvm"), why);
+        assertTrue(CpuBaseline.warning("x86-64-v3", picture).orElseThrow().contains("lacking on old (kvm):"));
+        assertEquals(Optional.empty(), CpuBaseline.warning("x86-64-v2", picture));
     }
 
     @Test

@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
+import java.util.Map;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.KernelKind;
@@ -40,6 +42,14 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
                 allowed == Hypervisor.KVM
                         ? new QemuSupport(false, Accelerator.TCG, forbidden)
                         : QemuSupport.find(accelerator, found.linux()));
+    }
+
+    /** The levels of CPU that each cannot show to guests, for the registry. What QEMU translates has them all. */
+    public Map<Hypervisor, List<String>> lackedCpus() {
+        List<String> levels = kvm.lacks().stream().map(CpuTemplate::label).toList();
+        return qemu.accelerator() == Accelerator.KVM
+                ? Map.of(Hypervisor.KVM, levels, Hypervisor.QEMU, levels)
+                : Map.of(Hypervisor.KVM, levels);
     }
 
     /** Those that there are, for the registry. */

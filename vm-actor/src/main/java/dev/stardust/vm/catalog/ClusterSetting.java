@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
@@ -21,7 +22,7 @@ public enum ClusterSetting {
     /** How long a voter is dead before a listener gets its vote. */
     VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds"),
     /** The CPU that VMs are made with which name no level. */
-    CPU_BASELINE("host", "host|x86-64-v[23]", "host, x86-64-v2 or x86-64-v3");
+    CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels()));
 
     private final String usual;
     private final String values;

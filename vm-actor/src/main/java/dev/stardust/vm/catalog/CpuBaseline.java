@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import java.util.List;
+import java.util.Optional;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.VmSpec;
@@ -17,8 +19,21 @@ public final class CpuBaseline {
         if (keeps || vm.base() != null || vm.cpus().template() != CpuTemplate.HOST) {
             return vm;
         }
-        String level =
-                ClusterSetting.CPU_BASELINE.in(picture).toUpperCase(Locale.ROOT).replace('-', '_');
-        return vm.with(new Cpus(vm.cpus().count(), CpuTemplate.valueOf(level)));
+        CpuTemplate level = CpuTemplate.labelled(ClusterSetting.CPU_BASELINE.in(picture)).orElseThrow();
+        return vm.with(new Cpus(vm.cpus().count(), level));
+    }
+
+    /** What whoever sets that level has to know of the hosts; empty if all have it, as far as they have told. */
+    public static Optional<String> warning(String level, Picture picture) {
+        List<String> lacking = picture.hosts().values().stream()
+                .flatMap(host -> host.hypervisors().stream()
+                        .filter(hypervisor -> host.lacks(hypervisor, level))
+                        .map(hypervisor -> host.name() + " (" + hypervisor.label() + ")"))
+                .sorted()
+                .toList();
+        return lacking.isEmpty()
+                ? Optional.empty()
+                : Optional.of(level + " is lacking on " + String.join(", ", lacking)
+                        + ": VMs that get this level do not go there; set a lower one to use all hosts");
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import java.util.Map;
+import java.util.Optional;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.vm.spec.Hypervisor;
@@ -17,6 +19,7 @@ import java.util.List;
  * @param speaks the {@link WireVersion} of its node; of an older version, the first
  * @param savesVms whether its node knows that saved memory is of use once; missing of an older version
  * @param level what else its node knows, see {@link #LEVEL}; missing of an older version
+ * @param lackedCpus the levels of CPU that each hypervisor cannot show to guests there; missing of an older version
  */
 public record HostEntry(
         String name,
@@ -26,14 +29,20 @@ public record HostEntry(
         List<Hypervisor> hypervisors,
         boolean linuxOnKvm,
         int speaks,
-        boolean savesVms,
-        int level) {
+        boolean savesVms, int level, Map<Hypervisor, List<String>> lackedCpus) {
     /** Of nodes that know rules, fences, events and collections. */
     public static final int LEVEL = 1;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
         speaks = Math.max(speaks, WireVersion.FIRST);
+        lackedCpus = lackedCpus == null ? Map.of() : Map.copyOf(lackedCpus);
+    }
+
+    /** One that tells nothing of its CPU. */
+    public HostEntry(String name, HostAddress address, int memoryMib, int cpus, List<Hypervisor> hypervisors, boolean linuxOnKvm,
+            int speaks, boolean savesVms, int level) {
+        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, Map.of());
     }
 
     /** One from before levels. */
@@ -70,5 +79,17 @@ public record HostEntry(
                 || spec.extras().cd() != null
                 || spec.boot().kernel() != null;
         return hypervisors.contains(Hypervisor.KVM) && (linuxOnKvm || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
+    }
+
+    boolean lacks(Hypervisor hypervisor, String cpuLevel) {
+        return lackedCpus.getOrDefault(hypervisor, List.of()).contains(cpuLevel);
+    }
+
+    /** Why its CPU is none for that VM, in words that follow its name; empty if it is, or has not told. */
+    public Optional<String> unfitFor(ResolvedSpec spec) {
+        String cpu = spec.cpus().template().label();
+        return lacks(runs(spec), cpu)
+                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label() + ": lower the VM's cpu, or the cluster's cpu-baseline")
+                : Optional.empty();
     }
 }

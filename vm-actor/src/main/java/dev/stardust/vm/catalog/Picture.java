@@ -290,6 +290,11 @@ public final class Picture {
         return vm.spec().costMib(on == null ? Hypervisor.AUTO : on.runs(vm.spec()));
     }
 
+    /** Why a host's CPU is none for a VM; see {@link HostEntry#unfitFor}. */
+    public Optional<String> unfit(VmEntry vm, String host) {
+        return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec()));
+    }
+
     /** The VMs that have a volume, running or not. */
     public List<String> usersOf(String volume) {
         return vms().entrySet().stream()

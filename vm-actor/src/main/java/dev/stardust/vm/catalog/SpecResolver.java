@@ -82,7 +82,7 @@ final class SpecResolver {
                     ErrorCode.USAGE,
                     "VM " + spec.name() + " starts from base " + spec.base() + ", which has "
                             + base.cpus().count() + " CPUs ("
-                            + base.cpus().template() + "): leave cpus and cpu out or give just that");
+                            + base.cpus().template().label() + "): leave cpus and cpu out or give just that");
         }
         return new ResolvedSpec(
                 spec.name(),

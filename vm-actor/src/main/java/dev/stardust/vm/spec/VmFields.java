@@ -53,22 +53,11 @@ final class VmFields {
             .map(protocol -> protocol.name().toLowerCase(Locale.ROOT))
             .collect(Collectors.joining("|")));
 
-    private static final Map<String, CpuTemplate> CPU_NAMES = Arrays.stream(CpuTemplate.values())
-            .collect(Collectors.toMap(VmFields::cpuName, template -> template, (one, other) -> one, TreeMap::new));
-
-    private static final Pattern CPU = Pattern.compile(String.join("|", CPU_NAMES.keySet()));
+    private static final Pattern CPU = Pattern.compile(String.join("|", CpuTemplate.labels()));
     private static final Pattern HYPERVISOR = Pattern.compile("auto|kvm|qemu");
     private static final Pattern ISOLATION = Pattern.compile("shared|strict");
 
     private VmFields() {}
-
-    /** As compilers and glibc name the levels: x86-64-v2. */
-    private static String cpuName(CpuTemplate template) {
-        return template.name()
-                .toLowerCase(Locale.ROOT)
-                .replace("x86_64", "x86-64")
-                .replace('_', '-');
-    }
 
     /**
      * One spec for each replica, none without a name; what is wrong is noted in the reader.
@@ -90,7 +79,7 @@ final class VmFields {
                 in.memoryMib("memory", base == null ? USUAL_MEMORY_MIB : 0, LEAST_MEMORY_MIB, MemoryLayout.MOST_MIB);
         Cpus cpus = new Cpus(
                 in.wholeNumber("cpus", 1, 1, MOST_CPUS),
-                CPU_NAMES.get(in.text("cpu", "host", CPU, "one of " + String.join(", ", CPU_NAMES.keySet()))));
+                CpuTemplate.labelled(in.text("cpu", "host", CPU, "one of " + String.join(", ", CpuTemplate.labels()))).orElse(null));
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, in.has("count"));
