@@ -208,5 +208,7 @@ void copy_close(struct stream *stream);
 /* --- system.c: the machine --- */
 
 void call(const struct frame *frame);
+/* Gives a machine that boots an /etc/machine-id unless it has one, as one has that is spared its boot. */
+void first_machine_id(void);
 
 #endif

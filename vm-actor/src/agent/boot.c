@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "boot.h"
 
+#include "agent.h"
 #include "children.h"
 #include "cmdline.h"
 #include "modules.h"
@@ -142,6 +143,7 @@ static void begin_system(void) {
     if (host != NULL) {
         resolver_write_name(host);
     }
+    first_machine_id();
     mounts_of_system();
     setrlimit(RLIMIT_NOFILE, &descriptors);
     reboot(RB_DISABLE_CAD); /* Then ctrl-alt-del is a signal. */

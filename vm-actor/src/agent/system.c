@@ -21,6 +21,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -191,12 +192,20 @@ static bool stir(const struct frame *frame) {
 }
 
 /* By chance: the same bundle runs under the same name in many clusters. */
-static bool new_machine_id(void) {
+static bool new_machine_id(unsigned int how) {
     unsigned long long chance[2];
     char line[40];
-    return getrandom(chance, sizeof chance, 0) == sizeof chance
+    return getrandom(chance, sizeof chance, how) == sizeof chance
         && snprintf(line, sizeof line, "%016llx%016llx\n", chance[0], chance[1]) > 0
         && put_text("/etc/machine-id", line, true) && put_text("/var/lib/dbus/machine-id", line, false);
+}
+
+void first_machine_id(void) {
+    struct stat had;
+    /* A boot does not wait for chance. Kernels before 5.6 do not know the second way. */
+    if ((stat("/etc/machine-id", &had) < 0 || had.st_size == 0) && !new_machine_id(GRND_NONBLOCK)) {
+        new_machine_id(GRND_INSECURE);
+    }
 }
 
 static void new_host_keys(void) {
@@ -252,7 +261,7 @@ static void new_identity(const struct frame *frame) {
             fail(frame->stream, errno, "cannot stir the random numbers");
         } else if (name != NULL && sethostname(name, strlen(name)) < 0) {
             fail(frame->stream, errno, "cannot set the host's name");
-        } else if (!new_machine_id() || (name != NULL && !put_text("/etc/hostname", name, true))) {
+        } else if (!new_machine_id(0) || (name != NULL && !put_text("/etc/hostname", name, true))) {
             fail(frame->stream, errno, "cannot write the machine's id and name");
         } else {
             resolver_rename();

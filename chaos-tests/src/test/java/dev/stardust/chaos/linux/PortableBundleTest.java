@@ -109,7 +109,7 @@ class PortableBundleTest {
         int on = Integer.parseInt(shellThere("branch", "cat /tmp/count").strip());
         assertTrue(on >= counted, on + " is before " + counted);
         assertEquals("goods\nbranch\n", shellThere("branch", "cat /root/state; hostname"));
-        String id = "cat /etc/machine-id 2>/dev/null || echo none";
+        String id = "cat /etc/machine-id";
         String once = shellThere("branch", id);
         assertNotEquals(pair.shell("shop", id), once);
         there("rm", "--force", "branch").ok();

@@ -162,15 +162,7 @@ class PortableRunTest {
                 "passing\n",
                 pair.cli().run("ps", "-q", "--filter", "label=team=a b").ok().out());
         pair.cli().run("stop", "--time=60", "passing").ok();
-        LocalCluster.await(
-                "it is gone",
-                PortableNodes.LIMIT_MS,
-                () -> pair.nodes().client(pair.first()).get("/vms").isEmpty()
-                        || !pair.nodes()
-                                .client(pair.first())
-                                .get("/vms")
-                                .findValuesAsText("name")
-                                .contains("passing"));
+        assertFalse(pair.nodes().client(pair.first()).get("/vms").findValuesAsText("name").contains("passing"));
         pair.cli().run("image", "rm", "box").ok();
     }
 
@@ -183,7 +175,7 @@ class PortableRunTest {
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
             assertTrue(run < 10, "no guest waits");
             assertTrue(ids.add(
-                    pair.run("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id || hostname")
+                    pair.run("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
                             .ok()
                             .out()));
         }

@@ -1,5 +1,7 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.manifest.Progress;
+import java.util.Set;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -130,6 +132,21 @@ class ChunkRingTest {
         assertTrue(report.fetchedBytes() < 20 << 20, "compressed chunks grew on the way");
         assertHolds(c.store, image);
         assertEquals(0, fetch(c, image.keySet()).fetched());
+    }
+
+    @Test
+    void aHostWhoseDiskIsFullIsGivenChunksOnlyIfTooFewOthersHaveRoom() throws IOException {
+        start(PATIENT_MS);
+        setRing(RING);
+        byte[] raw = chunkOwnedBy("host-b", "host-a");
+        ChunkId id = Blake3.hash(raw);
+        a.node.sparing(() -> Set.of("host-b"));
+        importInto(a, Map.of(id, raw));
+        new CopyPass(a.node, HashRing.of(RING), RING.members().keySet(), 0).run(Progress.NONE);
+        assertEquals(List.of("host-a", "host-c"), holders(id));
+
+        new CopyPass(a.node, HashRing.of(RING), Set.of("host-a", "host-b"), 0).run(Progress.NONE);
+        assertTrue(b.store.has(id));
     }
 
     @Test

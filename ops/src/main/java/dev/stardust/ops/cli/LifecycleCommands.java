@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.util.stream.Stream;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
@@ -42,7 +43,7 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "stop", mixinStandardHelpOptions = true, description = "Ends VMs; their disks are kept.")
+    @Command(name = "stop", mixinStandardHelpOptions = true, description = "Ends VMs; their disks are kept, but for those of --rm.")
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
 
@@ -60,6 +61,27 @@ final class LifecycleCommands {
         @Override
         void apply(ApiClient client, String vm) {
             JsonNode there = client.tree(Vms.GET, null, "", vm);
+            if (!there.path("remove").asBoolean()) {
+                stop(client, vm, there);
+                return;
+            }
+            try {
+                stop(client, vm, there);
+                // The cluster would do that too, but only after seconds in which its name is taken.
+                client.tree(Vms.REMOVE, null, "", vm);
+            } catch (CliException e) {
+                if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
+                    throw e;
+                }
+            }
+        }
+
+        /** Whoever looks on at it removes it too, and may be first. */
+        private static boolean exists(ApiClient client, String vm) {
+            return Stream.of(client.ask(Vms.LIST, null)).anyMatch(one -> one.name().equals(vm));
+        }
+
+        final void stop(ApiClient client, String vm, JsonNode there) {
             if (there.path("ready").asBoolean()) {
                 shutDown(client, vm, timeS == null ? there.path("stopTimeoutS").asInt(REST_S) : timeS);
             } else if (timeS == null || timeS <= 0 || !pressed(client, vm)) {
@@ -114,7 +136,7 @@ final class LifecycleCommands {
     static final class Restart extends Stop {
         @Override
         void apply(ApiClient client, String vm) {
-            super.apply(client, vm);
+            stop(client, vm, client.tree(Vms.GET, null, "", vm));
             client.ask(Vms.START, null, vm);
         }
     }

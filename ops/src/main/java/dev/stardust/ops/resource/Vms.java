@@ -118,8 +118,17 @@ public final class Vms {
         }
     }
 
-    /** A VM and what it is made of, in one object. */
-    public record Details(@JsonUnwrapped Vm vm, @JsonUnwrapped Made made) {}
+    /**
+     * A VM and what it is made of, in one object.
+     *
+     * @param remove true if it is removed once it has ended; else missing
+     */
+    public record Details(@JsonUnwrapped Vm vm, @JsonUnwrapped Made made, Boolean remove) {
+        /** Of one that stays. */
+        public Details(Vm vm, Made made) {
+            this(vm, made, null);
+        }
+    }
 
     /**
      * What a VM is made of.

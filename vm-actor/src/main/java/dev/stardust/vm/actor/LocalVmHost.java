@@ -64,7 +64,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final Hypervisors hypervisors;
     private final SavedBoots boots;
     private final Workers workers;
-    private final SpareGuests spares;
+    private final SpareGuests<RemoteMachine> spares;
+    private final SpareLinks spareLinks;
 
     /** More starts at a time would only share the host's processors, and all be late together. */
     private final AsyncPermits starts =
@@ -117,7 +118,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this.boots = boots;
         this.workers = workers;
         this.blocking = blocking;
-        spares = new SpareGuests(this, workers, disks, blocking);
+        spareLinks = new SpareLinks(vms);
+ spares = new SpareGuests<>(new SpareMachines(this, workers, disks, spareLinks, blocking));
     }
 
     /** From now on its VMs have rules, and volumes may have copies. */
@@ -444,7 +446,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         records.delete(vm);
         lazy.release(folder(vm));
         FileTree.delete(folder(vm));
-        SpareGuests.removeLinks(vms);
+ spareLinks.remove(vm);
         bases.tidy(() -> records.all().values().stream()
                 .map(record -> record.spec().memory())
                 .filter(Objects::nonNull)
@@ -464,7 +466,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
      */
     public void removeLeftovers(Set<String> running) throws IOException {
         disks.volumes().removeLeftovers();
-        SpareGuests.removeLinks(vms);
+        spareLinks.takeStock();
         Set<String> known = new TreeSet<>(records.names());
         known.addAll(VmRecords.folders(vms));
         for (String vm : known) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
@@ -14,6 +15,10 @@ public final class HostedMachine {
     private volatile CreateMachine spec;
     private final BuiltMachine built;
     private volatile Placement placement;
+
+    /** How long it had run when it became this VM's. */
+    private volatile long formerUptimeMs;
+
     private final List<Supplier<CompletionStage<Void>>> beforeDestroy = new ArrayList<>();
     private CompletableFuture<Void> destroyed;
 
@@ -74,9 +79,15 @@ public final class HostedMachine {
     }
 
     /** It is another VM's from now on. */
-    void become(CreateMachine next) {
+    void become(CreateMachine next, long uptimeMs) {
+ formerUptimeMs = uptimeMs;
         spec = next;
         placement = new Placement(next.epoch(), next.tag());
+    }
+
+    /** How long it has run as this VM. */
+    long uptimeMs(MachineStatus status) {
+        return status.uptimeMs() - formerUptimeMs;
     }
 
     CompletionStage<MachineInfo> info() {

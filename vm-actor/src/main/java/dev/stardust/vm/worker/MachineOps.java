@@ -79,9 +79,9 @@ final class MachineOps implements AutoCloseable {
     }
 
     private CompletionStage<JsonNode> status(JsonNode body) {
-        return machine(body)
-                .status()
-                .thenApply(s -> toTree(new Protocol.Status(s.phase(), s.reason(), s.uptimeMs(), s.exits())));
+        Protocol.Vm request = fromTree(body, Protocol.Vm.class);
+        HostedMachine machine = table.get(request.vm(), request.epoch());
+        return machine.machine().status().thenApply(s -> toTree(new Protocol.Status(s.phase(), s.reason(), machine.uptimeMs(s), s.exits())));
     }
 
     private CompletionStage<JsonNode> devices(JsonNode body) {
@@ -242,8 +242,8 @@ final class MachineOps implements AutoCloseable {
     private CompletionStage<JsonNode> rename(JsonNode body) {
         Protocol.Rename request = fromTree(body, Protocol.Rename.class);
         HostedMachine machine = table.get(request.vm(), request.epoch());
-        table.rename(machine, machine.spec().named(request.newVm(), request.newEpoch()));
-        return empty(CompletableFuture.completedFuture(null));
+        CreateMachine next = machine.spec().named(request.newVm(), request.newEpoch());
+        return empty(machine.machine().status().thenAccept(status -> table.rename(machine, next, status.uptimeMs())));
     }
 
     private CompletionStage<JsonNode> destroy(JsonNode body) {

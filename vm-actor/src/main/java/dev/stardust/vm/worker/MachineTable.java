@@ -83,11 +83,11 @@ final class MachineTable {
         }
     }
 
-    synchronized void rename(HostedMachine machine, CreateMachine next) {
+    synchronized void rename(HostedMachine machine, CreateMachine next, long uptimeMs) {
         reserve(next.vm());
         giveUp(next.vm());
         remove(machine);
-        machine.become(next);
+        machine.become(next, uptimeMs);
         add(machine);
     }
 

@@ -75,6 +75,15 @@ class WorkersTest {
     }
 
     @Test
+    void aMachineThatBecomesAnotherVmsCountsItsUptimeAnew() throws Exception {
+        workers = open(settings(50));
+        RemoteMachine spare = create("spare");
+        // A fake has always run for 1 ms.
+        assertEquals(1, await(spare.status()).uptimeMs());
+        assertEquals(0, await(await(workers.rename(spare, "a", 1)).status()).uptimeMs());
+    }
+
+    @Test
     void theNextWorkerIsThereBeforeItIsNeeded() throws Exception {
         workers = open(settings(2));
         String first = create("a").workerId();

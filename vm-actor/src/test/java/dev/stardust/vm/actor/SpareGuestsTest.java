@@ -1,0 +1,82 @@
+package dev.stardust.vm.actor;
+
+import java.util.ArrayList;
+import org.junit.jupiter.api.BeforeEach;
+import dev.stardust.vm.spec.Boot;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+class SpareGuestsTest {
+    private final List<String> done = new ArrayList<>();
+    private final List<Runnable> expiries = new ArrayList<>();
+    private final SpareGuests<String> spares = new SpareGuests<>(new Noted(), expiries::add);
+    private boolean handOverFails;
+
+    private final class Noted implements SpareGuests.Machines<String> {
+        @Override
+        public CompletionStage<String> prepare(ResolvedSpec spare) {
+            return CompletableFuture.completedStage("machine");
+        }
+
+        @Override
+        public CompletionStage<String> handOver(String spare, String machine, VmRecord vm) {
+            return handOverFails
+                    ? CompletableFuture.failedStage(new IOException("its worker has died"))
+                    : CompletableFuture.completedStage(machine);
+        }
+
+        @Override
+        public CompletionStage<Void> takeBack(String vm) {
+            done.add("take back from " + vm);
+            return CompletableFuture.completedStage(null);
+        }
+
+        @Override
+        public CompletionStage<Void> end(String spare) {
+            done.add("end");
+            return CompletableFuture.completedStage(null);
+        }
+    }
+
+    private Optional<String> take(String vm) {
+        ResolvedSpec spec = new ResolvedSpec(
+                vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+        return spares.take(VmRecord.of(vm, spec, 1, VmState.STARTING, "")).toCompletableFuture().join();
+    }
+
+    @BeforeEach
+    void oneWaits() {
+        assertEquals(Optional.empty(), take("first"));
+        spares.gone("first");
+    }
+
+    @Test
+    void aGuestThatHasWaitedForLongEnds() {
+        expiries.get(0).run();
+        assertEquals(List.of("end"), done);
+        assertEquals(Optional.empty(), take("late"));
+    }
+
+    @Test
+    void theTimeOfOneThatWasTakenEndsNeitherItNorTheNext() {
+        assertEquals(Optional.of("machine"), take("second"));
+        spares.gone("second");
+        expiries.get(0).run();
+        assertEquals(List.of(), done);
+        assertEquals(Optional.of("machine"), take("third"));
+    }
+
+    @Test
+    void afterAHandOverThatFailedNothingIsLeftAndTheVmStartsAsEver() {
+        handOverFails = true;
+        assertEquals(Optional.empty(), take("second"));
+        assertEquals(List.of("end", "take back from second"), done);
+    }
+}
