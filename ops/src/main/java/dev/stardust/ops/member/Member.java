@@ -261,7 +261,7 @@ SharedDisks shared = sharedDisks(data);
                 credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), registry, catalog, chunks, (long) settings.copyMibs() << 20));
-        opened.push(SpaceKeeper.start(identity.hostId(), registry, keepers.events(), data));
+        opened.push(new SpaceKeeper(identity.hostId(), registry, keepers.events(), data));
 opening(keepers).begin(this);
     }
 

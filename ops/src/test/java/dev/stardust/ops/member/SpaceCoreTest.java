@@ -1,10 +1,9 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.event.EventLog;
-import dev.stardust.cluster.registry.FakeRegistry;
 import java.util.List;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.registry.RegistryState;
 import org.junit.jupiter.api.Test;
 import dev.stardust.cluster.registry.Txn;
 import java.util.UUID;
@@ -12,22 +11,24 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.stream.LongStream;
-class SpaceKeeperTest {
+
+class SpaceCoreTest {
     private static final long MIB = 1 << 20;
 
-    private final FakeRegistry registry = new FakeRegistry();
-    private long freeMib;
-    private final SpaceKeeper keeper =
-            new SpaceKeeper("a", registry, EventLog.inMemory(), () -> new SpaceKeeper.Space(freeMib * MIB, 10_000 * MIB));
+    private final SpaceCore core = new SpaceCore("a");
+    private RegistryState state = RegistryState.EMPTY;
 
-    private void commit(Op op) {
-        registry.commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(op)));
+    private void commit(Txn txn) {
+        state = state.apply(1, state.index() + 1, txn).state();
     }
 
-    private boolean isFullWith(long mib) {
-        freeMib = mib;
-        keeper.look();
-        return Picture.of(registry.now()).full().contains("a");
+    private void commit(Op op) {
+        commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(op)));
+    }
+
+    private boolean isFullWith(long freeMib) {
+        core.look(freeMib * MIB, 10_000 * MIB, state).ifPresent(this::commit);
+        return Picture.of(state).full().contains("a");
     }
 
     @Test
