@@ -123,7 +123,11 @@ public final class ChaosCommand implements Callable<Integer> {
         ApiClient api = nodes.client(nodes.members().get(0));
         String file = "{name: chaos, vms: [{name: vm, count: " + HOSTS
                 + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
-        Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
+        // On a busy machine the last host is alive well before it takes VMs; a deployment that fails keeps none.
+        LocalCluster.await("the VMs are deployed", Stage.LIMIT_MS, () -> {
+            Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
+            return true;
+        });
         return IntStream.rangeClosed(1, HOSTS).mapToObj(n -> "vm-" + n).toList();
     }
 
