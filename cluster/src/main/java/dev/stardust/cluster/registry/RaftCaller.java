@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.protocol.Daemons;
+import java.util.Optional;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -50,11 +52,16 @@ final class RaftCaller {
     }
 
     CompletableFuture<byte[]> write(byte[] body, long deadlineMs, String what) {
-        return new Call(RaftClientRequest.writeRequestType(), body, deadlineMs, what).start();
+        return new Call(RaftClientRequest.writeRequestType(), body, deadlineMs, what, false).start();
     }
 
     CompletableFuture<byte[]> read(long deadlineMs, String what) {
-        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, what).start();
+        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, what, false).start();
+    }
+
+    /** See {@link Registry#heard}: at once if it has just heard, else when a read is answered. */
+    CompletableFuture<?> heard(long deadlineMs) {
+        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, "listening for the cluster", true).start();
     }
 
     /** Blocks for one attempt at the leader. */
@@ -89,7 +96,8 @@ final class RaftCaller {
             return mine[0] ? now : last;
         });
         if (mine[0]) {
-            rpc.handleException(id, why, true);
+            // It takes 3 s to close a connection to a host that is silent: all other calls would wait.
+            Daemons.named("registry-reset").newThread(() -> rpc.handleException(id, why, true)).start();
         }
     }
 
@@ -99,11 +107,14 @@ final class RaftCaller {
         private final long deadlineNs;
         private final long deadlineMs;
         private final String what;
+        private final boolean listens;
         private final CompletableFuture<byte[]> answer = new CompletableFuture<>();
         private RaftPeer suggestion;
         private Throwable last;
 
-        private Call(RaftClientRequest.Type type, byte[] body, long deadlineMs, String what) {
+        /** @param listens whether any word of the cluster will do for an answer */
+        private Call(RaftClientRequest.Type type, byte[] body, long deadlineMs, String what, boolean listens) {
+            this.listens = listens;
             this.type = type;
             this.body = UnsafeByteOperations.unsafeWrap(body);
             this.deadlineMs = deadlineMs;
@@ -135,18 +146,38 @@ final class RaftCaller {
                         last));
                 return;
             }
+            if (listens && host.hasJustHeard()) {
+                answer.complete(new byte[0]);
+                return;
+            }
+            Optional<RaftPeerId> known = host.leader();
             RaftPeer suggested = suggestion;
             suggestion = null;
             RaftPeerId target =
-                    suggested != null ? suggested.getId() : host.leader().orElse(null);
-            if (target == null) {
+                    suggested != null ? suggested.getId() : known.orElse(null);
+            // A leader answers its own reads without a word to others while it has committed nothing new.
+            if (target == null || (listens && target.equals(host.selfId()))) {
                 soon(this::attempt, RETRY_MS);
                 return;
             }
             long limitMs = Math.min(RaftProperty.ATTEMPT_MS, TimeUnit.NANOSECONDS.toMillis(leftNs) + 1);
-            var unused = send(target, suggested)
-                    .orTimeout(limitMs, TimeUnit.MILLISECONDS)
+            CompletableFuture<RaftClientReply> sent = send(target, suggested);
+            var unused = sent.orTimeout(limitMs, TimeUnit.MILLISECONDS)
                     .whenComplete((reply, error) -> soon(() -> answered(target, now, reply, error), 0));
+            soon(() -> giveUpIfDeposed(sent, target, known), RETRY_MS);
+        }
+
+        /** A leader that is frozen or cut off says nothing, and a lease cannot wait for a whole attempt after the election. */
+        private void giveUpIfDeposed(CompletableFuture<?> sent, RaftPeerId target, Optional<RaftPeerId> knownThen) {
+            if (sent.isDone()) {
+                return;
+            }
+            Optional<RaftPeerId> leader = host.leader();
+            if (leader.isPresent() && !leader.equals(knownThen) && !leader.get().equals(target)) {
+                sent.completeExceptionally(new IOException(target + " leads no more"));
+            } else {
+                soon(() -> giveUpIfDeposed(sent, target, knownThen), RETRY_MS);
+            }
         }
 
         private CompletableFuture<RaftClientReply> send(RaftPeerId target, RaftPeer suggested) {

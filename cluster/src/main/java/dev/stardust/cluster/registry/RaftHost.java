@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.LeaderElectionManagementRequest;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
 import java.util.List;
@@ -59,6 +61,9 @@ final class RaftHost {
     private long restNs = 1_000_000_000L;
     private long restartNotBefore = System.nanoTime();
     private boolean mute;
+
+    /** The server that was told not to stand for election, if any. */
+    private volatile RaftServer aside;
 
     RaftHost(RaftSettings settings, LocalView view, Credentials credentials) throws IOException {
         if (credentials != null) {
@@ -172,6 +177,36 @@ final class RaftHost {
                 .isPresent();
     }
 
+    /**
+     * Every second. A server of Ratis 3.2 that has become a listener while it ran takes itself for a follower: when a leader falls silent
+     * it stands, finds that it has no vote, and closes, just when its host needs the next leader for its lease.
+     */
+    void standOnlyAsVoter() {
+        RaftServer now = server;
+        RaftServer.Division running = division()
+                .filter(d -> d.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING)
+                .orElse(null);
+        if (running == null) {
+            return;
+        }
+        boolean listens = running.getRaftConf().getPeer(selfId(), RaftPeerRole.LISTENER) != null
+                && !RaftMembers.Membership.of(running.getRaftConf()).votes(settings.peerId());
+        try {
+            if (listens != standsAside()) {
+                now.leaderElectionManagement(listens
+                        ? LeaderElectionManagementRequest.newPause(ClientId.randomId(), selfId(), groupId, 0)
+                        : LeaderElectionManagementRequest.newResume(ClientId.randomId(), selfId(), groupId, 0));
+                aside = listens ? now : null;
+            }
+        } catch (IOException | RuntimeException e) {
+            LOG.debug("{} is told later whether it may stand", settings.peerId(), e);
+        }
+    }
+
+    boolean standsAside() {
+        return server.equals(aside);
+    }
+
     private void restart() throws IOException {
         server.close();
         RaftServer fresh = start();
@@ -214,18 +249,25 @@ final class RaftHost {
         return division().map(d -> d.getInfo().getLeaderId());
     }
 
-    /** Whether it follows a leader whose next heartbeat, one in each half of an election's time, is not overdue; or is the only voter. */
-    boolean hasJustHeardLeader() {
-        return division()
-                .filter(d -> d.getInfo().getLeaderId() != null)
-                .filter(d -> {
-                    var role = d.getInfo().getRoleInfoProto();
-                    return role.hasFollowerInfo()
-                            ? role.getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs()
-                                    < settings.electionTimeoutMs() * 3 / 4
-                            : d.getRaftConf().getCurrentPeers().size() == 1;
-                })
-                .isPresent();
+    /** Whether it has heard its leader, or as that a majority, since a heartbeat was due: one is in each half of an election's time. */
+    boolean hasJustHeard() {
+        long overdueMs = settings.electionTimeoutMs() * 3 / 4;
+        // One that is still STARTING keeps no such times.
+        RaftServer.Division running = division()
+                .filter(d -> d.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING && d.getInfo().getLeaderId() != null)
+                .orElse(null);
+        if (running == null) {
+            return false;
+        }
+        var role = running.getInfo().getRoleInfoProto();
+        if (role.hasFollowerInfo()) {
+            return role.getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs() < overdueMs;
+        }
+        RaftMembers.Membership members = RaftMembers.Membership.of(running.getRaftConf());
+        long heard = role.getLeaderInfo().getFollowerInfoList().stream()
+                .filter(other -> other.getLastRpcElapsedTimeMs() < overdueMs && members.votes(other.getId().getId().toStringUtf8()))
+                .count();
+        return role.hasLeaderInfo() && heard >= members.voters().size() / 2;
     }
 
     Optional<RaftPeer> peer(RaftPeerId id) {

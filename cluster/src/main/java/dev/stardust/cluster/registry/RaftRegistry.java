@@ -65,6 +65,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 () -> {
                     host.keepMetaFiles();
                     host.restartIfClosed(System.nanoTime());
+ host.standOnlyAsVoter();
                 },
                 CHECK_MS,
                 CHECK_MS,
@@ -142,9 +143,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     @Override
     public CompletionStage<?> heard() {
-        return host.hasJustHeardLeader()
-                ? CompletableFuture.completedStage(null)
-                : caller.read(settings.deadlineMs(), "listening for the leader");
+        return caller.heard(settings.deadlineMs());
     }
 
     @Override

@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -147,6 +149,40 @@ class RaftRegistryTest {
             until("it leads no more", () -> stalled.leaderTerm().isEmpty());
         }
         assertEquals(List.of("y"), values(get(stalled.current()).under("meanwhile")));
+    }
+
+    @Test
+    @Tag("soak")
+    void aListenerOutlivesTheLossOfTwoLeaders() throws Exception {
+        RaftRegistry listener = peers.cluster(4).get(3);
+        Object server = listener.host().server();
+        peers.stop(peers.leader());
+        get(listener.commit(TestPeers.put("after", "one")));
+        until("it will not stand", listener.host()::standsAside);
+        peers.stop(peers.leader());
+        until("its time to stand has come", () -> listener.host().division().orElseThrow().getInfo().isCandidate());
+
+        for (String id : List.of("n1", "n2", "n3")) {
+            if (!peers.running.containsKey(id)) {
+                peers.start((id.equals("n1") ? peers.first(id) : peers.joining(id)).existing());
+            }
+        }
+        assertTrue(get(listener.commit(TestPeers.put("after", "two"))).applied());
+        assertEquals(server, listener.host().server());
+    }
+
+    @Test
+    void aLeaderThatHearsNobodyKnowsItThoughItCouldAnswerItsOwnReads() throws Exception {
+        peers.cluster(2);
+        String leading = peers.leader();
+        RaftRegistry leader = peers.running.get(leading);
+        get(leader.current());
+        get(leader.heard());
+        peers.stop(leading.equals("n1") ? "n2" : "n1");
+        until("a heartbeat is overdue", () -> !leader.host().hasJustHeard());
+        CompletableFuture<?> heard = leader.heard().toCompletableFuture();
+        until("it has stepped down", () -> leader.leaderTerm().isEmpty());
+        assertFalse(heard.isDone());
     }
 
     private static boolean logFailed(RaftRegistry registry) {
