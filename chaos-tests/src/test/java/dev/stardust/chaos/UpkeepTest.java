@@ -287,8 +287,12 @@ class UpkeepTest {
 
     @Test
     void pruneFreesWhatWasRemovedAndNothingThatAVmOrSnapshotLiesOn() throws Exception {
-        // Hosts give out copies some seconds after they have joined, and a collection keeps what is offered while it runs.
-        LocalCluster.await("copies are in place", Operator.LIMIT_MS, () -> cluster.api().get("/cluster").required("copying").isEmpty());
+        // Hosts give out copies some seconds after they have joined, and a collection keeps what is offered while it
+        // runs.
+        LocalCluster.await(
+                "copies are in place",
+                Operator.LIMIT_MS,
+                () -> cluster.api().get("/cluster").required("copying").isEmpty());
         byte[] used = image("used", 1);
         image("unused", 2);
         operator.out("run --name reader --memory 32MiB --host node-2 --image used --args rate_mibs=0");

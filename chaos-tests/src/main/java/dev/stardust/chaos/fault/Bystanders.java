@@ -1,13 +1,14 @@
 package dev.stardust.chaos.fault;
 
+import static dev.stardust.chaos.ToolException.require;
+
 import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster.Member;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import static dev.stardust.chaos.ToolException.require;
-import dev.stardust.ops.demo.LocalCluster.Member;
 
 /** Guests that a fault must leave alone: none may end, move or be started anew. */
 final class Bystanders {
@@ -24,7 +25,11 @@ final class Bystanders {
 
     /** Those of all other hosts. */
     static Bystanders beside(Stage stage, Member host) {
-        return new Bystanders(stage, stage.vms().stream().filter(vm -> !stage.hostOf(vm).equals(host)).toList());
+        return new Bystanders(
+                stage,
+                stage.vms().stream()
+                        .filter(vm -> !stage.hostOf(vm).equals(host))
+                        .toList());
     }
 
     /** About once a second. A guest that was started anew counts its heartbeats from 1. */

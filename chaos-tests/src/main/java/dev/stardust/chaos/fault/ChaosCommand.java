@@ -57,7 +57,8 @@ public final class ChaosCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         Random random = new Random(seed);
         List<Fault> faults = faults(random);
-        String command = "./stardust chaos --rounds " + faults.size() + " --seed " + seed + (atLeader ? " --leader" : "")
+        String command = "./stardust chaos --rounds " + faults.size() + " --seed " + seed
+                + (atLeader ? " --leader" : "")
                 + (named == null
                         ? ""
                         : named.stream().map(Fault::toString).collect(Collectors.joining(",", " --faults ", "")));
@@ -138,7 +139,8 @@ public final class ChaosCommand implements Callable<Integer> {
         for (Fault fault : faults) {
             Member host = atLeader
                     ? leaderWithAVm(stage)
-                    : stage.hostOf(stage.vms().get(stage.random().nextInt(stage.vms().size())));
+                    : stage.hostOf(
+                            stage.vms().get(stage.random().nextInt(stage.vms().size())));
             String who = host.name() + (host.name().equals(leader(stage)) ? ", the leader" : "");
             int its = stage.vmsOn(host).size();
             round++;

@@ -4,15 +4,11 @@ import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.event.Happening;
-import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.TimeUnit;
 
 /** A node's wall clock leaps. No guest may end for that, and the fence must hold when the host is then cut off. */
 final class ClockStep {

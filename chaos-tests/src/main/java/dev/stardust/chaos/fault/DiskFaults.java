@@ -1,8 +1,8 @@
 package dev.stardust.chaos.fault;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import static dev.stardust.chaos.ToolException.require;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -52,7 +52,8 @@ final class DiskFaults {
         require(shim.delayedSyncs() > before, host.name() + " took chunks and a VM without a sync");
         Bystanders others = Bystanders.beside(stage, host);
         shim.delaySyncs(STALLED);
-        String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> others.look()).orElse("they stayed");
+        String became =
+                stage.untilMoved(host, Stage.OUTLAST_S, second -> others.look()).orElse("they stayed");
         others.requireRunning();
         shim.delaySyncs(Duration.ZERO);
         return became + "; " + (shim.delayedSyncs() - before) + " syncs were late";

@@ -162,7 +162,11 @@ class PortableRunTest {
                 "passing\n",
                 pair.cli().run("ps", "-q", "--filter", "label=team=a b").ok().out());
         pair.cli().run("stop", "--time=60", "passing").ok();
-        assertFalse(pair.nodes().client(pair.first()).get("/vms").findValuesAsText("name").contains("passing"));
+        assertFalse(pair.nodes()
+                .client(pair.first())
+                .get("/vms")
+                .findValuesAsText("name")
+                .contains("passing"));
         pair.cli().run("image", "rm", "box").ok();
     }
 
@@ -174,10 +178,9 @@ class PortableRunTest {
         // Only a VM that was spared its boot calls for one, and this may be the image's first.
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
             assertTrue(run < 10, "no guest waits");
-            assertTrue(ids.add(
-                    pair.run("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
-                            .ok()
-                            .out()));
+            assertTrue(ids.add(pair.run("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
+                    .ok()
+                    .out()));
         }
         pair.run("-d", "--rm", "--name=handed", here, "busybox", "sleep", "1000")
                 .ok();

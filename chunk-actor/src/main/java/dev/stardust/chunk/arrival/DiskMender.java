@@ -1,20 +1,21 @@
 package dev.stardust.chunk.arrival;
 
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.MendNote;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
-import java.util.HashSet;
 import java.io.IOException;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.store.MendNote;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.Set;
+
 /**
  * Mends chunks that readers of disks have found damaged: each is set aside, brought again from a copy, and its new place told by a
  * {@link MendNote}. For any thread; nothing blocks the caller.
@@ -30,6 +31,7 @@ public final class DiskMender implements AutoCloseable {
     private final Set<ChunkId> underWay = new HashSet<>();
     /** Damage seldom comes alone, and a manifest is large. */
     private Manifest last;
+
     private ChunkId lastRoot;
 
     /**

@@ -1,7 +1,5 @@
 package dev.stardust.chunk.ring;
 
-import java.util.Comparator;
-import java.util.function.Supplier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
@@ -10,6 +8,7 @@ import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.StreamTransport;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -19,6 +18,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.Behavior;
 
 /**

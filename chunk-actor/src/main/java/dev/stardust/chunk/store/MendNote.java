@@ -1,15 +1,16 @@
 package dev.stardust.chunk.store;
 
+import dev.stardust.chunk.chunk.ChunkId;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import dev.stardust.chunk.chunk.ChunkId;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.io.IOException;
-import java.util.Optional;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
+
 /**
  * What a store's owner tells those who read its segments by places of a chunk that they found damaged: a file {@code mended/ID} beside
  * the segments. Only a hint, and not durable: what is read at its place is verified as ever, and who finds none asks again.
@@ -39,13 +40,16 @@ public record MendNote(int segment, int offset, long serial) {
     public void write(Path segments, ChunkId id) throws IOException {
         Path file = Files.createDirectories(segments.resolve(FOLDER)).resolve(id.hex());
         ByteBuffer bytes = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        Path next = Files.write(Path.of(file + ".tmp"), bytes.putInt(segment).putInt(offset).putLong(serial).array());
+        Path next = Files.write(
+                Path.of(file + ".tmp"),
+                bytes.putInt(segment).putInt(offset).putLong(serial).array());
         Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
     static Optional<MendNote> read(Path segments, ChunkId id) {
         try {
-            ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(segments.resolve(FOLDER).resolve(id.hex())))
+            ByteBuffer bytes = ByteBuffer.wrap(
+                            Files.readAllBytes(segments.resolve(FOLDER).resolve(id.hex())))
                     .order(ByteOrder.LITTLE_ENDIAN);
             return bytes.remaining() == BYTES
                     ? Optional.of(new MendNote(bytes.getInt(), bytes.getInt(), bytes.getLong()))

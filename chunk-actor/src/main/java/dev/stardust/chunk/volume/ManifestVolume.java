@@ -46,7 +46,8 @@ public final class ManifestVolume extends ExtentVolume {
      *
      * @param damaged is told of such extents, again with each read, on the reading thread
      */
-    public static ManifestVolume of(ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited, Consumer<int[]> damaged)
+    public static ManifestVolume of(
+            ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited, Consumer<int[]> damaged)
             throws IOException {
         requireSameStore(extents, segments);
         return new ManifestVolume(extents, new MendingLoader(extents, segments, damaged, System::nanoTime), awaited);
@@ -55,7 +56,8 @@ public final class ManifestVolume extends ExtentVolume {
     private static void requireSameStore(ExtentMap extents, SegmentReader segments) throws IOException {
         if (!extents.store().equals(segments.store())) {
             throw new IOException("the extent map points into chunk store " + extents.store() + ", not "
-                    + segments.store() + ": deploy the VM again"); }
+                    + segments.store() + ": deploy the VM again");
+        }
     }
 
     /** Serves a manifest's chunks from the store that has them, which is not closed by it. */

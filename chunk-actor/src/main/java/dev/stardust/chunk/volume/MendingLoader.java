@@ -1,14 +1,15 @@
 package dev.stardust.chunk.volume;
 
-import java.util.function.Consumer;
-import java.util.HashMap;
-import java.io.IOException;
-import java.util.function.LongSupplier;
-import java.util.Map;
 import dev.stardust.chunk.store.MendNote;
-import java.util.Optional;
 import dev.stardust.chunk.store.SegmentReader;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
 /**
  * Reads the chunks of an extent map, and has the node mend those that are damaged: the read waits for a {@link MendNote}. It fails as it
  * would have if the node finds no good copy, or says nothing for a minute. Not thread safe.

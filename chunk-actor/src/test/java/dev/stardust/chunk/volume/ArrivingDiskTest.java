@@ -1,38 +1,38 @@
 package dev.stardust.chunk.volume;
 
-import java.util.concurrent.atomic.AtomicLong;
-import dev.stardust.chunk.store.ChunkLocation;
-import dev.stardust.chunk.arrival.DiskMender;
-import java.util.Locale;
-import dev.stardust.chunk.store.MendNote;
-import dev.stardust.chunk.chunk.NativeBuffer;
-import java.util.Optional;
-import java.io.RandomAccessFile;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.MendNote;
 import dev.stardust.chunk.store.SegmentReader;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -221,7 +221,8 @@ class ArrivingDiskTest {
     }
 
     private ManifestVolume mendedBy(DiskMender mender) throws IOException {
-        return ManifestVolume.of(ExtentMap.open(extents), segments, numbers -> {}, numbers -> mender.mend(imported.root(), numbers));
+        return ManifestVolume.of(
+                ExtentMap.open(extents), segments, numbers -> {}, numbers -> mender.mend(imported.root(), numbers));
     }
 
     @Test
@@ -230,7 +231,9 @@ class ArrivingDiskTest {
         try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
             assertArrayEquals(image, await(mendedBy(mender), 0, image.length));
         }
-        assertArrayEquals(part(second, imported.manifest().length(1)), here.fetch(imported.manifest().id(1)));
+        assertArrayEquals(
+                part(second, imported.manifest().length(1)),
+                here.fetch(imported.manifest().id(1)));
     }
 
     @Test
@@ -244,7 +247,8 @@ class ArrivingDiskTest {
         away = false;
         try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
             // Of long ago, and no answer to this reader.
-            MendNote.of(Optional.empty()).write(here.folder(), imported.manifest().id(1));
+            MendNote.of(Optional.empty())
+                    .write(here.folder(), imported.manifest().id(1));
             assertArrayEquals(part(second, 10), await(mendedBy(mender), second, 10));
         }
     }

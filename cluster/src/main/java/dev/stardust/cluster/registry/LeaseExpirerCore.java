@@ -60,7 +60,8 @@ public final class LeaseExpirerCore {
             Seen before = seen.get(lease.lease());
             if (before == null || before.renewRevision() != lease.renewRevision()) {
                 seen.put(lease.lease(), new Seen(lease.renewRevision(), nowNs));
-            } else if (term.isPresent() && nowNs - before.sinceNs() >= TimeUnit.MILLISECONDS.toNanos(lease.ttlMs() + marginMs)) {
+            } else if (term.isPresent()
+                    && nowNs - before.sinceNs() >= TimeUnit.MILLISECONDS.toNanos(lease.ttlMs() + marginMs)) {
                 ends.add(end(lease));
                 seen.remove(lease.lease());
             }

@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+
 /**
  * When a leader gives up because its disk stalls. Ratis commits nothing that the leader itself has not synced, while the leader's
  * heartbeats keep the others from electing: no lease of any host would be renewed.
@@ -54,13 +55,15 @@ final class LogStallCore {
             return Optional.of(new Effect.StepDown());
         }
         asked = true;
-        return Optional.of(new Effect.HandOver(
-                Collections.max(log.others().entrySet(), Map.Entry.comparingByValue()).getKey()));
+        return Optional.of(new Effect.HandOver(Collections.max(log.others().entrySet(), Map.Entry.comparingByValue())
+                .getKey()));
     }
 
     /** Where its own disk is needed for a majority, or all are slow, another leader would do no better. */
     private static boolean othersDoWithoutIt(Log log) {
-        long ahead = log.others().values().stream().filter(synced -> synced > log.synced()).count();
+        long ahead = log.others().values().stream()
+                .filter(synced -> synced > log.synced())
+                .count();
         return ahead > (log.others().size() + 1) / 2;
     }
 }

@@ -1,19 +1,19 @@
 package dev.stardust.cluster.registry;
 
-import org.apache.ratis.rpc.CallId;
-import org.apache.ratis.protocol.ClientId;
-import java.util.HashMap;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import java.util.Map;
 import java.util.Optional;
-import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
+import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftServer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Has this peer give up leading when its disk stalls: the shell around {@link LogStallCore}. Touches no file itself. */
 final class LogStallWatch {
@@ -57,7 +57,8 @@ final class LogStallWatch {
                 others.put(id, matched[i]);
             }
         }
-        return Optional.of(new LogStallCore.Log(info.getCurrentTerm(), division.getRaftLog().getFlushIndex(), others));
+        return Optional.of(new LogStallCore.Log(
+                info.getCurrentTerm(), division.getRaftLog().getFlushIndex(), others));
     }
 
     private void giveUp(LogStallCore.Effect effect) {
@@ -66,7 +67,9 @@ final class LogStallWatch {
             var unused = host.server()
                     .transferLeadershipAsync(new TransferLeadershipRequest(
                             clientId, host.selfId(), host.groupId(), CallId.getAndIncrement(), heir, electionMs));
-            LOG.warn("this host's disk does not take the registry's log: {} is to lead", heir == null ? "another" : heir);
+            LOG.warn(
+                    "this host's disk does not take the registry's log: {} is to lead",
+                    heir == null ? "another" : heir);
         } catch (IOException e) {
             LOG.warn("this host's disk does not take the registry's log, and it cannot give up leading", e);
         }

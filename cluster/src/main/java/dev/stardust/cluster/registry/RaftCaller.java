@@ -1,10 +1,10 @@
 package dev.stardust.cluster.registry;
 
 import dev.stardust.cluster.protocol.Daemons;
-import java.util.Optional;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -61,7 +61,8 @@ final class RaftCaller {
 
     /** See {@link Registry#heard}: at once if it has just heard, else when a read is answered. */
     CompletableFuture<?> heard(long deadlineMs) {
-        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, "listening for the cluster", true).start();
+        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, "listening for the cluster", true)
+                .start();
     }
 
     /** Blocks for one attempt at the leader. */
@@ -97,7 +98,9 @@ final class RaftCaller {
         });
         if (mine[0]) {
             // It takes 3 s to close a connection to a host that is silent: all other calls would wait.
-            Daemons.named("registry-reset").newThread(() -> rpc.handleException(id, why, true)).start();
+            Daemons.named("registry-reset")
+                    .newThread(() -> rpc.handleException(id, why, true))
+                    .start();
         }
     }
 
@@ -153,8 +156,7 @@ final class RaftCaller {
             Optional<RaftPeerId> known = host.leader();
             RaftPeer suggested = suggestion;
             suggestion = null;
-            RaftPeerId target =
-                    suggested != null ? suggested.getId() : known.orElse(null);
+            RaftPeerId target = suggested != null ? suggested.getId() : known.orElse(null);
             // A leader answers its own reads without a word to others while it has committed nothing new.
             if (target == null || (listens && target.equals(host.selfId()))) {
                 soon(this::attempt, RETRY_MS);

@@ -1,7 +1,5 @@
 package dev.stardust.cluster.registry;
 
-import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.LeaderElectionManagementRequest;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
 import java.util.List;
@@ -15,6 +13,8 @@ import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.grpc.GrpcTlsConfig;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.LeaderElectionManagementRequest;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
@@ -193,9 +193,10 @@ final class RaftHost {
                 && !RaftMembers.Membership.of(running.getRaftConf()).votes(settings.peerId());
         try {
             if (listens != standsAside()) {
-                now.leaderElectionManagement(listens
-                        ? LeaderElectionManagementRequest.newPause(ClientId.randomId(), selfId(), groupId, 0)
-                        : LeaderElectionManagementRequest.newResume(ClientId.randomId(), selfId(), groupId, 0));
+                now.leaderElectionManagement(
+                        listens
+                                ? LeaderElectionManagementRequest.newPause(ClientId.randomId(), selfId(), groupId, 0)
+                                : LeaderElectionManagementRequest.newResume(ClientId.randomId(), selfId(), groupId, 0));
                 aside = listens ? now : null;
             }
         } catch (IOException | RuntimeException e) {
@@ -254,7 +255,8 @@ final class RaftHost {
         long overdueMs = settings.electionTimeoutMs() * 3 / 4;
         // One that is still STARTING keeps no such times.
         RaftServer.Division running = division()
-                .filter(d -> d.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING && d.getInfo().getLeaderId() != null)
+                .filter(d -> d.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING
+                        && d.getInfo().getLeaderId() != null)
                 .orElse(null);
         if (running == null) {
             return false;
@@ -265,7 +267,8 @@ final class RaftHost {
         }
         RaftMembers.Membership members = RaftMembers.Membership.of(running.getRaftConf());
         long heard = role.getLeaderInfo().getFollowerInfoList().stream()
-                .filter(other -> other.getLastRpcElapsedTimeMs() < overdueMs && members.votes(other.getId().getId().toStringUtf8()))
+                .filter(other -> other.getLastRpcElapsedTimeMs() < overdueMs
+                        && members.votes(other.getId().getId().toStringUtf8()))
                 .count();
         return role.hasLeaderInfo() && heard >= members.voters().size() / 2;
     }

@@ -65,7 +65,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 () -> {
                     host.keepMetaFiles();
                     host.restartIfClosed(System.nanoTime());
- host.standOnlyAsVoter();
+                    host.standOnlyAsVoter();
                 },
                 CHECK_MS,
                 CHECK_MS,
@@ -73,7 +73,9 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         // Not on the guard's thread, which waits for the same disk.
         var unusedToo = thread.scheduleWithFixedDelay(
                 new LogStallWatch(host, settings.electionTimeoutMs())::tick,
-                LogStallWatch.TICK_MS, LogStallWatch.TICK_MS, TimeUnit.MILLISECONDS);
+                LogStallWatch.TICK_MS,
+                LogStallWatch.TICK_MS,
+                TimeUnit.MILLISECONDS);
     }
 
     /**

@@ -1,11 +1,12 @@
 package dev.stardust.cluster.registry;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.registry.LogStallCore.Effect;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import dev.stardust.cluster.registry.LogStallCore.Effect;
 
 class LogStallCoreTest {
     private static final long MS = 1_000_000;

@@ -1,7 +1,5 @@
 package dev.stardust.cluster.registry;
 
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Tag;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -17,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
@@ -28,6 +27,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.exceptions.StateMachineException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -142,7 +142,10 @@ class RaftRegistryTest {
     void aLeaderWhoseDiskStallsLetsTheOthersGoOn() throws Exception {
         peers.cluster(3);
         RaftRegistry stalled = peers.running.get(peers.leader());
-        RaftRegistry other = peers.running.values().stream().filter(peer -> !peer.equals(stalled)).findAny().orElseThrow();
+        RaftRegistry other = peers.running.values().stream()
+                .filter(peer -> !peer.equals(stalled))
+                .findAny()
+                .orElseThrow();
         get(other.commit(TestPeers.put("before", "x")));
         try (var unused = new StalledLog(stalled)) {
             assertTrue(get(other.commit(TestPeers.put("meanwhile", "y"))).applied());
@@ -160,7 +163,9 @@ class RaftRegistryTest {
         get(listener.commit(TestPeers.put("after", "one")));
         until("it will not stand", listener.host()::standsAside);
         peers.stop(peers.leader());
-        until("its time to stand has come", () -> listener.host().division().orElseThrow().getInfo().isCandidate());
+        until(
+                "its time to stand has come",
+                () -> listener.host().division().orElseThrow().getInfo().isCandidate());
 
         for (String id : List.of("n1", "n2", "n3")) {
             if (!peers.running.containsKey(id)) {

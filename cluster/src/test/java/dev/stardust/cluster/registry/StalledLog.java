@@ -1,8 +1,8 @@
 package dev.stardust.cluster.registry;
 
-import java.util.concurrent.CompletableFuture;
 import java.lang.reflect.Field;
 import java.lang.reflect.Proxy;
+import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.statemachine.StateMachine;
 
 /** Holds a peer's log before each sync, until closed. Ratis has no hook for that, but asks its state machine just then. */
@@ -14,11 +14,15 @@ final class StalledLog implements AutoCloseable {
         Object writer = field(log, "fileLogWorker").get(log);
         Field machine = field(writer, "stateMachine");
         Object real = machine.get(writer);
-        machine.set(writer, Proxy.newProxyInstance(
-                StateMachine.class.getClassLoader(), new Class<?>[] {StateMachine.class}, (proxy, method, arguments) -> {
-                    well.join();
-                    return method.invoke(real, arguments);
-                }));
+        machine.set(
+                writer,
+                Proxy.newProxyInstance(
+                        StateMachine.class.getClassLoader(),
+                        new Class<?>[] {StateMachine.class},
+                        (proxy, method, arguments) -> {
+                            well.join();
+                            return method.invoke(real, arguments);
+                        }));
     }
 
     private static Field field(Object of, String name) throws NoSuchFieldException {

@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.kvm;
 
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
-import java.util.List;
 
 /**
  * The CPU that a guest is shown. A guest that was shown a level of the x86-64 psABI (chapter 3.1.1, "Processor
@@ -92,7 +92,9 @@ public enum CpuTemplate {
 
     /** The one with that {@link #label}. */
     public static Optional<CpuTemplate> labelled(String label) {
-        return Stream.of(values()).filter(template -> template.label().equals(label)).findFirst();
+        return Stream.of(values())
+                .filter(template -> template.label().equals(label))
+                .findFirst();
     }
 
     /** The labels of all. */
@@ -102,7 +104,9 @@ public enum CpuTemplate {
 
     /** The levels that a host has not whose KVM offers that. */
     public static List<CpuTemplate> lackedBy(Cpuid host) {
-        return Stream.of(values()).filter(template -> template != HOST && template.level().missingOn(host) != null).toList();
+        return Stream.of(values())
+                .filter(template -> template != HOST && template.level().missingOn(host) != null)
+                .toList();
     }
 
     /**

@@ -50,7 +50,8 @@ public final class KvmProof {
             }
             String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             List<String> lines = said.strip().lines().toList();
-            String[] parts = lines.isEmpty() ? new String[0] : lines.get(0).strip().split(" ", PARTS);
+            String[] parts =
+                    lines.isEmpty() ? new String[0] : lines.get(0).strip().split(" ", PARTS);
             if (process.exitValue() != 0 || parts.length < 2) {
                 return KvmSupport.none(
                         "the process that tried KVM ended with code " + process.exitValue() + ", before it could tell");
@@ -59,7 +60,10 @@ public final class KvmProof {
                     Boolean.parseBoolean(parts[0]),
                     Boolean.parseBoolean(parts[1]),
                     parts.length < PARTS ? "" : parts[2],
- lines.stream().skip(1).flatMap(level -> CpuTemplate.labelled(level).stream()).toList());
+                    lines.stream()
+                            .skip(1)
+                            .flatMap(level -> CpuTemplate.labelled(level).stream())
+                            .toList());
         } catch (IOException e) {
             return KvmSupport.none("KVM could not be tried: " + e.getMessage());
         } catch (InterruptedException e) {
@@ -86,7 +90,7 @@ public final class KvmProof {
         System.out.println(found.usable() + " " + found.linux() + " "
                 + String.valueOf(found.why()).replaceAll("\\s+", " "));
         found.lacks().forEach(level -> System.out.println(level.label()));
-System.out.flush();
+        System.out.flush();
         // Whatever KVM still holds up must not hold up the answer.
         Runtime.getRuntime().halt(0);
     }

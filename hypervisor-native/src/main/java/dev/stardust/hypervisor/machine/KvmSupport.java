@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
-import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import java.io.IOException;

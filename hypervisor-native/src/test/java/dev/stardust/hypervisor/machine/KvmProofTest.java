@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.machine;
 
-import dev.stardust.hypervisor.kvm.CpuTemplate;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,7 +19,9 @@ class KvmProofTest {
     @Test
     void whatTheProcessFoundOutIsTaken() {
         assertEquals(new KvmSupport(true, true, ""), answer("echo 'true true '"));
-        assertEquals(new KvmSupport(true, true, "", List.of(CpuTemplate.X86_64_V3)), answer("echo 'true true '; echo x86-64-v3"));
+        assertEquals(
+                new KvmSupport(true, true, "", List.of(CpuTemplate.X86_64_V3)),
+                answer("echo 'true true '; echo x86-64-v3"));
         assertEquals(new KvmSupport(true, false, "no cmpxchg16b here"), answer("echo 'true false no cmpxchg16b here'"));
     }
 

@@ -88,7 +88,8 @@ final class ClusterCommand {
             }
             out.println("hosts     " + s.alive() + " alive of " + s.hosts());
             if (s.full() != null && !s.full().isEmpty()) {
-                out.println("full      " + String.join(", ", s.full()) + ": no VMs, volumes or copies go there until space is freed");
+                out.println("full      " + String.join(", ", s.full())
+                        + ": no VMs, volumes or copies go there until space is freed");
             }
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");
             out.println("VMs       " + s.vms());

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.hypervisor.kvm.CpuTemplate;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.util.stream.Collectors;
@@ -37,8 +37,11 @@ final class InspectCommand extends AskCommand<JsonNode> {
             if (field.getKey().equals("devices")) {
                 continue;
             }
-            out.printf("%-14s %s%n", field.getKey(), field.getKey().equals("cpu") ? cpu(field.getValue().asText()) : text(field.getValue()));
-}
+            out.printf(
+                    "%-14s %s%n",
+                    field.getKey(),
+                    field.getKey().equals("cpu") ? cpu(field.getValue().asText()) : text(field.getValue()));
+        }
         if (!answer.path("devices").isEmpty()) {
             devices(answer.path("devices")).print(out);
         }
@@ -46,7 +49,11 @@ final class InspectCommand extends AskCommand<JsonNode> {
 
     /** As users write it; the API has the constant's name. */
     private static String cpu(String name) {
-        return Stream.of(CpuTemplate.values()).filter(cpu -> cpu.name().equals(name)).map(CpuTemplate::label).findFirst().orElse(name);
+        return Stream.of(CpuTemplate.values())
+                .filter(cpu -> cpu.name().equals(name))
+                .map(CpuTemplate::label)
+                .findFirst()
+                .orElse(name);
     }
 
     /** A list as its entries, each of them as its fields. */

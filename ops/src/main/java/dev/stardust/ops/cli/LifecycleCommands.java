@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.stream.Stream;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
@@ -8,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -43,7 +43,10 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "stop", mixinStandardHelpOptions = true, description = "Ends VMs; their disks are kept, but for those of --rm.")
+    @Command(
+            name = "stop",
+            mixinStandardHelpOptions = true,
+            description = "Ends VMs; their disks are kept, but for those of --rm.")
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
 
@@ -78,7 +81,8 @@ final class LifecycleCommands {
 
         /** Whoever looks on at it removes it too, and may be first. */
         private static boolean exists(ApiClient client, String vm) {
-            return Stream.of(client.ask(Vms.LIST, null)).anyMatch(one -> one.name().equals(vm));
+            return Stream.of(client.ask(Vms.LIST, null))
+                    .anyMatch(one -> one.name().equals(vm));
         }
 
         final void stop(ApiClient client, String vm, JsonNode there) {

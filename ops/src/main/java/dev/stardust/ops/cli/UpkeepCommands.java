@@ -120,7 +120,8 @@ final class UpkeepCommands {
                 index = "0",
                 paramLabel = "NAME",
                 arity = "0..1",
-                description = "rebalance, collect (on or off); rebalance-after, collect-after, voter-after (seconds); cpu-baseline")
+                description =
+                        "rebalance, collect (on or off); rebalance-after, collect-after, voter-after (seconds); cpu-baseline")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1")
@@ -141,7 +142,10 @@ final class UpkeepCommands {
             TextTable table = new TextTable("NAME", "VALUE");
             Stream.of(all).forEach(setting -> table.row(setting.name(), setting.value()));
             table.print(out);
-            Stream.of(all).map(Upkeep.Setting::warning).filter(Objects::nonNull).forEach(warning -> out.println("warning: " + warning));
+            Stream.of(all)
+                    .map(Upkeep.Setting::warning)
+                    .filter(Objects::nonNull)
+                    .forEach(warning -> out.println("warning: " + warning));
         }
     }
 

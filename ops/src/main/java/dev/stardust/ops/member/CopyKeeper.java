@@ -1,15 +1,15 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.membership.HostDirectory;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.ring.Holders;
 import dev.stardust.chunk.ring.SingleChunks;
+import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CopyEntry;
@@ -92,7 +92,7 @@ final class CopyKeeper implements AutoCloseable {
                 isCountTold = false;
             }
             if (!isCountTold || !told.equals(written)) {
- tell(told);
+                tell(told);
             }
             if (begins) {
                 copy(new CopyPass(chunks, ring, picture.living(), bytesPerSecond), due);
@@ -157,6 +157,6 @@ final class CopyKeeper implements AutoCloseable {
     @Override
     public void close() {
         watch.close();
-thread.shutdownNow();
+        thread.shutdownNow();
     }
 }

@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
 import dev.stardust.vm.catalog.CopyEntry;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** When a host gives out copies, as a plain state machine; times are milliseconds of a clock that never goes back. */
 public final class CopyTimes {
@@ -36,7 +36,8 @@ public final class CopyTimes {
 
     /** Whether a host that the last pass left out has been back, and is away again. */
     boolean cameAndWent(CopyEntry told, CopyEntry due) {
-        return told.away().stream().anyMatch(host -> lived.contains(host) && due.away().contains(host));
+        return told.away().stream()
+                .anyMatch(host -> lived.contains(host) && due.away().contains(host));
     }
 
     /**

@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.arrival.DiskMender;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.memory.SharedDisks;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.worker.MigrationOps;
@@ -30,7 +30,7 @@ final class MachineEvents implements WorkersListener {
 
     /** Tells those of what readers of disks miss. */
     MachineEvents(SharedDisks shared, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
- this.mender = mender;
+        this.mender = mender;
         this.shared = shared;
         this.arrivals = arrivals;
         this.firstReads = firstReads;

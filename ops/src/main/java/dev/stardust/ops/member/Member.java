@@ -1,7 +1,7 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -215,7 +215,7 @@ public final class Member implements AutoCloseable {
         chunks = opening(new ChunkNode(
                 identity.hostId(), store, transport, ring, ChunkPeers.of(directory, () -> node.classicSystem())));
         chunks.sparing(() -> catalog.now().full());
-SharedDisks shared = sharedDisks(data);
+        SharedDisks shared = sharedDisks(data);
         RingTier ringTier = chunks.tier();
         DiskArrivals arrivals = opening(new DiskArrivals(store, ringTier, QUIET_MS));
         FirstReads firstReads = new FirstReads(registry, chunks::tier, arrivals, START_MS, blocking);
@@ -262,7 +262,7 @@ SharedDisks shared = sharedDisks(data);
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), registry, catalog, chunks, (long) settings.copyMibs() << 20));
         opened.push(new SpaceKeeper(identity.hostId(), registry, keepers.events(), data));
-opening(keepers).begin(this);
+        opening(keepers).begin(this);
     }
 
     /** Takes a second where there is a KVM, during which the other parts start. */
@@ -348,7 +348,8 @@ opening(keepers).begin(this);
                 hypervisors.kvm().linux(),
                 WireVersion.CURRENT,
                 true,
-                HostEntry.LEVEL, hypervisors.lackedCpus());
+                HostEntry.LEVEL,
+                hypervisors.lackedCpus());
         String bootId = UUID.randomUUID().toString();
         leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
         List<Op> enter = List.of(

@@ -1,15 +1,16 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.registry.Compare;
 import dev.stardust.chunk.volume.Headroom;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.LeaseKeeper;
-import java.util.List;
 import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+
 /** When a host's disk counts as full, and what the registry is told of that: a plain state machine. */
 final class SpaceCore {
     private final String host;

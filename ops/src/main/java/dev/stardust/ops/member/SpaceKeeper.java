@@ -1,13 +1,14 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.event.EventLog;
-import java.io.File;
-import java.util.Optional;
-import java.nio.file.Path;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
-import java.util.concurrent.ScheduledExecutorService;
 import dev.stardust.cluster.registry.Txn;
+import java.io.File;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.ScheduledExecutorService;
+
 /** Tells the registry while this host's disk is full, so that nothing more is put there: the thread around {@link SpaceCore}. */
 final class SpaceKeeper implements AutoCloseable {
     private static final long LOOK_MS = 1_000;

@@ -172,11 +172,40 @@ public final class Nodes {
             Integer replication,
             List<Copying> copying,
             Boolean tls,
-            SingleCopies singleCopies, List<String> full) {
+            SingleCopies singleCopies,
+            List<String> full) {
         /** As a version tells it that knows of no full disks. */
-        public Cluster(String uuid, String leader, long term, int hosts, int alive, int vms, int images, long chunks, long storedBytes,
-                Long ringEpoch, Integer replication, List<Copying> copying, Boolean tls, SingleCopies singleCopies) {
-            this(uuid, leader, term, hosts, alive, vms, images, chunks, storedBytes, ringEpoch, replication, copying, tls, singleCopies, null);
+        public Cluster(
+                String uuid,
+                String leader,
+                long term,
+                int hosts,
+                int alive,
+                int vms,
+                int images,
+                long chunks,
+                long storedBytes,
+                Long ringEpoch,
+                Integer replication,
+                List<Copying> copying,
+                Boolean tls,
+                SingleCopies singleCopies) {
+            this(
+                    uuid,
+                    leader,
+                    term,
+                    hosts,
+                    alive,
+                    vms,
+                    images,
+                    chunks,
+                    storedBytes,
+                    ringEpoch,
+                    replication,
+                    copying,
+                    tls,
+                    singleCopies,
+                    null);
         }
         /** As a version tells it that counts no copies. */
         public Cluster(

@@ -94,8 +94,9 @@ final class ClusterRoutes {
                     ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
                             .orElse(null),
                     member.speaksTls(),
-                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture))).orElse(null),
- picture.full().stream().map(picture::hostName).sorted().toList());
+                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                            .orElse(null),
+                    picture.full().stream().map(picture::hostName).sorted().toList());
         });
     }
 

@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -19,6 +18,7 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.actor.Reasons;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -160,8 +160,16 @@ final class UpkeepRoutes {
                 .catalog()
                 .change(
                         "setting " + setting.label(),
-                        picture -> new Change<>(List.of(), List.of(write), new Setting(setting.label(), value,
- setting == ClusterSetting.CPU_BASELINE ? CpuBaseline.warning(value, picture).orElse(null) : null)));
+                        picture -> new Change<>(
+                                List.of(),
+                                List.of(write),
+                                new Setting(
+                                        setting.label(),
+                                        value,
+                                        setting == ClusterSetting.CPU_BASELINE
+                                                ? CpuBaseline.warning(value, picture)
+                                                        .orElse(null)
+                                                : null)));
     }
 
     private CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {

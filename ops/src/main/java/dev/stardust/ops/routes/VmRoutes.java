@@ -96,7 +96,9 @@ final class VmRoutes {
             return told.thenApply(views -> {
                 Vm described = describe(member, picture, vm, views);
                 return new Details(
-                        described, made(picture, picture.vms().get(vm).spec(), described.hypervisor()), picture.vms().get(vm).passing());
+                        described,
+                        made(picture, picture.vms().get(vm).spec(), described.hypervisor()),
+                        picture.vms().get(vm).passing());
             });
         });
     }

@@ -1,16 +1,17 @@
 package dev.stardust.ops.member;
 
-import java.util.List;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.RegistryState;
-import org.junit.jupiter.api.Test;
-import dev.stardust.cluster.registry.Txn;
-import java.util.UUID;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.UUID;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
 
 class SpaceCoreTest {
     private static final long MIB = 1 << 20;
@@ -34,7 +35,9 @@ class SpaceCoreTest {
     @Test
     void aDiskIsFullFromWhereGuestsWaitUntilThereIsTwiceThat() {
         commit(new Op.LeaseRenew("host-a", 1_000));
-        assertEquals(List.of(false, true, true, false, false), LongStream.of(64, 63, 127, 128, 64).mapToObj(this::isFullWith).toList());
+        assertEquals(
+                List.of(false, true, true, false, false),
+                LongStream.of(64, 63, 127, 128, 64).mapToObj(this::isFullWith).toList());
     }
 
     @Test

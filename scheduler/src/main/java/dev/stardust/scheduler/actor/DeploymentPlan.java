@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.spec.Rules;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -20,6 +19,7 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -383,7 +383,12 @@ public final class DeploymentPlan {
                 host -> picture.costMib(vm, host) - picture.costMib(step.before(), host),
                 picture.hostName(step.place().host()),
                 vm.spec().needs(),
-                vm.group().equals(step.before().group()) ? "" : vm.group(), itsVolumes, Rules.NONE, Map.of(), Set.of(), host -> picture.unfit(vm, host));
+                vm.group().equals(step.before().group()) ? "" : vm.group(),
+                itsVolumes,
+                Rules.NONE,
+                Map.of(),
+                Set.of(),
+                host -> picture.unfit(vm, host));
     }
 
     private void addGone() {

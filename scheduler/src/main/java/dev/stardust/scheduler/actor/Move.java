@@ -70,10 +70,13 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
         }
         picture.requireMovable(name);
-        target.closed().or(() -> picture.unfit(vm, target.id())).or(() -> target.forbidden(Demand.of(picture, vm, ""))).ifPresent(obstacle -> {
-            throw new ClusterException(
-                    ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
-        });
+        target.closed()
+                .or(() -> picture.unfit(vm, target.id()))
+                .or(() -> target.forbidden(Demand.of(picture, vm, "")))
+                .ifPresent(obstacle -> {
+                    throw new ClusterException(
+                            ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
+                });
         int needMib = picture.costMib(vm, target.id());
         if (target.freeMib() < needMib) {
             throw new ClusterException(

@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.function.Function;
-import java.util.Optional;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -10,7 +8,9 @@ import dev.stardust.vm.spec.Rules;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
@@ -36,7 +36,8 @@ public record Demand(
         Set<String> volumes,
         Rules rules,
         Map<String, Double> liking,
-        Set<String> shunned, Function<String, Optional<String>> unfitOn) {
+        Set<String> shunned,
+        Function<String, Optional<String>> unfitOn) {
     /** For the host of the VM that it is to be with: more than any other can be emptier. */
     static final double BESIDE = 2;
 
@@ -45,8 +46,16 @@ public record Demand(
     }
 
     /** One that any CPU will do for. */
-    public Demand(String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes, Rules rules,
-            Map<String, Double> liking, Set<String> shunned) {
+    public Demand(
+            String vm,
+            ToIntFunction<String> mibOn,
+            String host,
+            String hypervisor,
+            String group,
+            Set<String> volumes,
+            Rules rules,
+            Map<String, Double> liking,
+            Set<String> shunned) {
         this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, any -> Optional.empty());
     }
 
@@ -74,7 +83,8 @@ public record Demand(
                 picture.all(Kind.LEFT_BEHIND).keySet().stream()
                         .filter(key -> key.endsWith("/" + name))
                         .map(key -> key.substring(0, key.indexOf('/')))
-                        .collect(Collectors.toSet()), host -> picture.unfit(vm, host));
+                        .collect(Collectors.toSet()),
+                host -> picture.unfit(vm, host));
     }
 
     /** The same that has to be on that host, if one is named, and where these volumes are. */

@@ -41,7 +41,9 @@ public record HostView(
         List<String> hypervisors,
         Map<String, Integer> groups,
         Set<String> volumes,
-        boolean drained, Map<String, String> labels, boolean diskFull) {
+        boolean drained,
+        Map<String, String> labels,
+        boolean diskFull) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
         groups = Map.copyOf(groups);
@@ -49,8 +51,18 @@ public record HostView(
     }
 
     /** One whose disk has room. */
-    public HostView(String id, String name, HostState state, int memoryMib, int usedMib, int vms, List<String> hypervisors,
-            Map<String, Integer> groups, Set<String> volumes, boolean drained, Map<String, String> labels) {
+    public HostView(
+            String id,
+            String name,
+            HostState state,
+            int memoryMib,
+            int usedMib,
+            int vms,
+            List<String> hypervisors,
+            Map<String, Integer> groups,
+            Set<String> volumes,
+            boolean drained,
+            Map<String, String> labels) {
         this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, drained, labels, false);
     }
 
@@ -114,7 +126,8 @@ public record HostView(
                         groups.getOrDefault(id, Map.of()),
                         volumes.getOrDefault(id, Set.of()),
                         picture.all(Kind.DRAINS).containsKey(id),
-                        picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()), picture.full().contains(id))));
+                        picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()),
+                        picture.full().contains(id))));
         return views;
     }
 
@@ -155,7 +168,10 @@ public record HostView(
             return Optional.of("has no " + demand.hypervisor() + ", only "
                     + (hypervisors.isEmpty() ? "nothing" : String.join(", ", hypervisors)));
         }
-        return demand.unfitOn().apply(id).or(() -> forbidden(demand)).or(() -> full(demand.mibOn().applyAsInt(id)));
+        return demand.unfitOn()
+                .apply(id)
+                .or(() -> forbidden(demand))
+                .or(() -> full(demand.mibOn().applyAsInt(id)));
     }
 
     /** The same by the VM's rules alone. */
@@ -216,6 +232,8 @@ public record HostView(
                 hypervisors,
                 more,
                 moreVolumes,
-                drained, labels, diskFull);
-}
+                drained,
+                labels,
+                diskFull);
+    }
 }

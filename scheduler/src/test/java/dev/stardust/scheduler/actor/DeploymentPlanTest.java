@@ -1,9 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.CpuBaseline;
-import dev.stardust.hypervisor.kvm.CpuTemplate;
-import dev.stardust.vm.spec.Hypervisor;
-import java.util.Optional;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -16,8 +12,10 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -28,11 +26,13 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -49,7 +49,18 @@ final class DeploymentPlanTest {
     private static VmEntry vm(String name, int memoryMib, Cpus cpus) {
         return new VmEntry(
                 new ResolvedSpec(
-                        name, memoryMib, cpus, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "d/web"),
+                        name,
+                        memoryMib,
+                        cpus,
+                        Boot.TEST_GUEST,
+                        List.of(),
+                        List.of(),
+                        Extras.NONE,
+                        null,
+                        null,
+                        null,
+                        false,
+                        "d/web"),
                 "d",
                 "",
                 null,
@@ -92,7 +103,9 @@ final class DeploymentPlanTest {
     }
 
     private static RegistryState with(Op... ops) {
-        return RegistryState.EMPTY.apply(TERM, 1, new Txn("with", List.of(), List.of(ops))).state();
+        return RegistryState.EMPTY
+                .apply(TERM, 1, new Txn("with", List.of(), List.of(ops)))
+                .state();
     }
 
     private static List<String> hosts(DeploymentPlan plan) {
@@ -103,21 +116,34 @@ final class DeploymentPlanTest {
     void aHostWhoseDiskIsFullGetsNoVm() {
         RegistryState full = with(Kind.FULL.put("a", true));
         assertEquals(List.of("b", "b"), hosts(plan(picture(full, "a", "b"), "d", List.of(vm("x", 64), vm("y", 64)))));
-        String refusal = assertThrows(ClusterException.class, () -> plan(picture(full, "a"), "d", List.of(vm("x", 64)))).getMessage();
+        String refusal = assertThrows(ClusterException.class, () -> plan(picture(full, "a"), "d", List.of(vm("x", 64))))
+                .getMessage();
         assertTrue(refusal.contains("has a full disk"), refusal);
     }
 
     @Test
     void aHostThatLacksALevelOfCpuIsNamedAndGetsNoVmOfThat() {
-        HostEntry old = new HostEntry("old", HostAddress.ofPortBase("127.0.0.1", 7700), 8192, 2, null, false, 2, true, 1,
+        HostEntry old = new HostEntry(
+                "old",
+                HostAddress.ofPortBase("127.0.0.1", 7700),
+                8192,
+                2,
+                null,
+                false,
+                2,
+                true,
+                1,
                 Map.of(Hypervisor.KVM, List.of("x86-64-v3")));
         RegistryState state = with(Kind.HOSTS.put("old", old), Kind.ALIVE.put("old", "boot"));
         Picture picture = picture(state, "new");
-        assertEquals(List.of("old"), hosts(plan(picture, "d", List.of(vm("x", 64, new Cpus(1, CpuTemplate.X86_64_V2))))));
+        assertEquals(
+                List.of("old"), hosts(plan(picture, "d", List.of(vm("x", 64, new Cpus(1, CpuTemplate.X86_64_V2))))));
         DeploymentPlan plan = plan(picture, "d", List.of(vm("x", 64, new Cpus(1, CpuTemplate.X86_64_V3))));
         assertEquals(List.of("new"), hosts(plan));
 
-        String why = new Reasons(picture(state.apply(TERM, 2, txn("r1", plan)).state(), "new"), "x").hosts().get("old");
+        String why = new Reasons(picture(state.apply(TERM, 2, txn("r1", plan)).state(), "new"), "x")
+                .hosts()
+                .get("old");
         assertTrue(why.startsWith("lacks the CPU level x86-64-v3 on kvm"), why);
         assertTrue(CpuBaseline.warning("x86-64-v3", picture).orElseThrow().contains("lacking on old (kvm):"));
         assertEquals(Optional.empty(), CpuBaseline.warning("x86-64-v2", picture));

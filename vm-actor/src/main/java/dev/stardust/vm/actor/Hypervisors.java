@@ -1,10 +1,9 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.kvm.CpuTemplate;
-import java.util.Map;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.KernelKind;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -16,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Supplier;
 
 /**

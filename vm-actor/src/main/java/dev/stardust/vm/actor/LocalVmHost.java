@@ -119,7 +119,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this.workers = workers;
         this.blocking = blocking;
         spareLinks = new SpareLinks(vms);
- spares = new SpareGuests<>(new SpareMachines(this, workers, disks, spareLinks, blocking));
+        spares = new SpareGuests<>(new SpareMachines(this, workers, disks, spareLinks, blocking));
     }
 
     /** From now on its VMs have rules, and volumes may have copies. */
@@ -446,7 +446,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         records.delete(vm);
         lazy.release(folder(vm));
         FileTree.delete(folder(vm));
- spareLinks.remove(vm);
+        spareLinks.remove(vm);
         bases.tidy(() -> records.all().values().stream()
                 .map(record -> record.spec().memory())
                 .filter(Objects::nonNull)

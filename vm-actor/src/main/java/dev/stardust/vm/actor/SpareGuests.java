@@ -2,13 +2,6 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.Workers;
-import java.io.IOException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -85,7 +78,7 @@ final class SpareGuests<M> implements AutoCloseable {
 
     /** The running machine for a VM that goes on from a saved boot and has nothing else of its own, if one waits or soon will. */
     CompletionStage<Optional<M>> take(VmRecord vm) {
- Spare<M> spare;
+        Spare<M> spare;
         synchronized (this) {
             served.put(vm.name(), vm.spec());
             spare = waiting.remove(Sort.of(vm.spec()));

@@ -1,11 +1,12 @@
 package dev.stardust.vm.actor;
 
-import java.util.concurrent.ConcurrentHashMap;
+import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.io.IOException;
-import java.util.Map;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
 /** The links by which the workers of spare guests go on finding the folders that VMs have taken over. For any thread; all blocks. */
 final class SpareLinks {
     private final Path vms;
@@ -32,7 +33,8 @@ final class SpareLinks {
 
     /** Finds those that an earlier node has made, and removes the ones to folders that are gone. */
     void takeStock() throws IOException {
-        try (DirectoryStream<Path> all = Files.newDirectoryStream(Files.createDirectories(vms), SpareGuests.PREFIX + "*")) {
+        try (DirectoryStream<Path> all =
+                Files.newDirectoryStream(Files.createDirectories(vms), SpareGuests.PREFIX + "*")) {
             for (Path link : all) {
                 if (Files.isSymbolicLink(link) && Files.exists(link)) {
                     links.put(Files.readSymbolicLink(link).toString(), link);

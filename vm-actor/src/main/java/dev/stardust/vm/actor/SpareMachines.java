@@ -1,15 +1,16 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.nio.file.Path;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.nio.file.StandardCopyOption;
-import dev.stardust.vm.worker.Workers;
+
 /** Makes the machines of {@link SpareGuests} on this host, hands them over and ends them. */
 final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
     private final LocalVmHost host;

@@ -1,9 +1,9 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;

@@ -1,11 +1,10 @@
 package dev.stardust.vm.catalog;
 
-import java.util.List;
-import java.util.Optional;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.VmSpec;
-import java.util.Locale;
+import java.util.List;
+import java.util.Optional;
 
 /** Gives VMs the level of CPU that all hosts of their cluster have, so that any host will do. */
 public final class CpuBaseline {
@@ -19,7 +18,8 @@ public final class CpuBaseline {
         if (keeps || vm.base() != null || vm.cpus().template() != CpuTemplate.HOST) {
             return vm;
         }
-        CpuTemplate level = CpuTemplate.labelled(ClusterSetting.CPU_BASELINE.in(picture)).orElseThrow();
+        CpuTemplate level =
+                CpuTemplate.labelled(ClusterSetting.CPU_BASELINE.in(picture)).orElseThrow();
         return vm.with(new Cpus(vm.cpus().count(), level));
     }
 

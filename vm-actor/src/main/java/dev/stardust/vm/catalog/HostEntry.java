@@ -1,11 +1,11 @@
 package dev.stardust.vm.catalog;
 
-import java.util.Map;
-import java.util.Optional;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * The value of the registry key {@code hosts/ID}.
@@ -29,7 +29,9 @@ public record HostEntry(
         List<Hypervisor> hypervisors,
         boolean linuxOnKvm,
         int speaks,
-        boolean savesVms, int level, Map<Hypervisor, List<String>> lackedCpus) {
+        boolean savesVms,
+        int level,
+        Map<Hypervisor, List<String>> lackedCpus) {
     /** Of nodes that know rules, fences, events and collections. */
     public static final int LEVEL = 1;
 
@@ -40,8 +42,16 @@ public record HostEntry(
     }
 
     /** One that tells nothing of its CPU. */
-    public HostEntry(String name, HostAddress address, int memoryMib, int cpus, List<Hypervisor> hypervisors, boolean linuxOnKvm,
-            int speaks, boolean savesVms, int level) {
+    public HostEntry(
+            String name,
+            HostAddress address,
+            int memoryMib,
+            int cpus,
+            List<Hypervisor> hypervisors,
+            boolean linuxOnKvm,
+            int speaks,
+            boolean savesVms,
+            int level) {
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, Map.of());
     }
 
@@ -89,7 +99,8 @@ public record HostEntry(
     public Optional<String> unfitFor(ResolvedSpec spec) {
         String cpu = spec.cpus().template().label();
         return lacks(runs(spec), cpu)
-                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label() + ": lower the VM's cpu, or the cluster's cpu-baseline")
+                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label()
+                        + ": lower the VM's cpu, or the cluster's cpu-baseline")
                 : Optional.empty();
     }
 }

@@ -147,7 +147,8 @@ public record SnapshotEntry(
         if (!wanted.cpus().equals(Cpus.ONE) && !wanted.cpus().equals(spec.cpus())) {
             throw refused(
                     wanted,
-                    "which has " + spec.cpus().count() + " CPUs (" + spec.cpus().template().label() + "): leave cpus and cpu out or give just that");
+                    "which has " + spec.cpus().count() + " CPUs ("
+                            + spec.cpus().template().label() + "): leave cpus and cpu out or give just that");
         }
         return wanted.networks().isEmpty() ? began : began.withNetworks(networks(wanted));
     }

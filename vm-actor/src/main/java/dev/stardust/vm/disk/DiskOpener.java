@@ -70,7 +70,11 @@ public final class DiskOpener implements AutoCloseable {
     }
 
     private Volume base(ExtentMap map, EventSink events) throws IOException {
-        ManifestVolume own = ManifestVolume.of(map, reader(map.store()), new AwaitedExtents(MissedExtents.AWAITED, map.manifest(), events), new AwaitedExtents(MissedExtents.DAMAGED, map.manifest(), events));
+        ManifestVolume own = ManifestVolume.of(
+                map,
+                reader(map.store()),
+                new AwaitedExtents(MissedExtents.AWAITED, map.manifest(), events),
+                new AwaitedExtents(MissedExtents.DAMAGED, map.manifest(), events));
         Optional<SharedView> view = sharedView(map);
         return view.isPresent() ? SharedVolume.of(own, view.get(), new SharedMisses(map.manifest(), events)) : own;
     }

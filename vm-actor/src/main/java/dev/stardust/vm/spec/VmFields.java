@@ -14,7 +14,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -79,7 +78,8 @@ final class VmFields {
                 in.memoryMib("memory", base == null ? USUAL_MEMORY_MIB : 0, LEAST_MEMORY_MIB, MemoryLayout.MOST_MIB);
         Cpus cpus = new Cpus(
                 in.wholeNumber("cpus", 1, 1, MOST_CPUS),
-                CpuTemplate.labelled(in.text("cpu", "host", CPU, "one of " + String.join(", ", CpuTemplate.labels()))).orElse(null));
+                CpuTemplate.labelled(in.text("cpu", "host", CPU, "one of " + String.join(", ", CpuTemplate.labels())))
+                        .orElse(null));
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, in.has("count"));

@@ -1,8 +1,8 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
+import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.util.ArrayList;
 import java.util.List;
@@ -80,7 +80,7 @@ public final class HostedMachine {
 
     /** It is another VM's from now on. */
     void become(CreateMachine next, long uptimeMs) {
- formerUptimeMs = uptimeMs;
+        formerUptimeMs = uptimeMs;
         spec = next;
         placement = new Placement(next.epoch(), next.tag());
     }

@@ -81,7 +81,9 @@ final class MachineOps implements AutoCloseable {
     private CompletionStage<JsonNode> status(JsonNode body) {
         Protocol.Vm request = fromTree(body, Protocol.Vm.class);
         HostedMachine machine = table.get(request.vm(), request.epoch());
-        return machine.machine().status().thenApply(s -> toTree(new Protocol.Status(s.phase(), s.reason(), machine.uptimeMs(s), s.exits())));
+        return machine.machine()
+                .status()
+                .thenApply(s -> toTree(new Protocol.Status(s.phase(), s.reason(), machine.uptimeMs(s), s.exits())));
     }
 
     private CompletionStage<JsonNode> devices(JsonNode body) {

@@ -1,18 +1,20 @@
 package dev.stardust.vm.actor;
 
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeEach;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import dev.stardust.vm.catalog.ResolvedSpec;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+
 class SpareGuestsTest {
     private final List<String> done = new ArrayList<>();
     private final List<Runnable> expiries = new ArrayList<>();
@@ -48,7 +50,9 @@ class SpareGuestsTest {
     private Optional<String> take(String vm) {
         ResolvedSpec spec = new ResolvedSpec(
                 vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
-        return spares.take(VmRecord.of(vm, spec, 1, VmState.STARTING, "")).toCompletableFuture().join();
+        return spares.take(VmRecord.of(vm, spec, 1, VmState.STARTING, ""))
+                .toCompletableFuture()
+                .join();
     }
 
     @BeforeEach
