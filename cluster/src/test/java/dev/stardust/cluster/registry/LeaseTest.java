@@ -46,7 +46,8 @@ class LeaseTest {
             asked.countDown();
             return hears;
         });
-        try (var unused = LeaseKeeper.start(registry, "deaf", "boot-1", 100, System::nanoTime, new Holder())) {
+        LeaseKeeper keeper = LeaseKeeper.start(registry, "deaf", "boot-1", 100, System::nanoTime, new Holder());
+        try (keeper) {
             until("it wants to renew again", () -> asked.getCount() == 0);
             assertEquals(List.of(), registry.now().leaseViews());
             hears.complete(null);

@@ -147,7 +147,8 @@ class RaftRegistryTest {
                 .findAny()
                 .orElseThrow();
         get(other.commit(TestPeers.put("before", "x")));
-        try (var unused = new StalledLog(stalled)) {
+        StalledLog log = new StalledLog(stalled);
+        try (log) {
             assertTrue(get(other.commit(TestPeers.put("meanwhile", "y"))).applied());
             until("it leads no more", () -> stalled.leaderTerm().isEmpty());
         }
