@@ -122,6 +122,8 @@ public final class ChaosCommand implements Callable<Integer> {
 
     private static List<String> deploy(LocalCluster nodes) {
         ApiClient api = nodes.client(nodes.members().get(0));
+        // A migration brings the serial log ahead of its guest, which the pulse would take for a second one.
+        api.post("/settings/rebalance", Map.of("value", "off"));
         String file = "{name: chaos, vms: [{name: vm, count: " + HOSTS
                 + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
         // On a busy machine the last host is alive well before it takes VMs; a deployment that fails keeps none.
@@ -162,8 +164,8 @@ public final class ChaosCommand implements Callable<Integer> {
         Member leader = stage.nodes().member(leader(stage));
         if (stage.vmsOn(leader).isEmpty()) {
             ApiClient api = stage.nodes().client(leader);
-            String path = "/vms/" + stage.vms().get(0) + "/migrate";
-            Jobs.await(api, api.post(path, Map.of("to", leader.name())), "migrate", job -> {});
+            String vm = stage.vms().get(0);
+            stage.pulse().whileMigrating(vm, () -> Jobs.await(api, api.post("/vms/" + vm + "/migrate", Map.of("to", leader.name())), "migrate", job -> {}));
             stage.settle();
         }
         return leader;

@@ -22,6 +22,7 @@ final class Pulse {
     private final Map<Path, Long> beatNs = new HashMap<>();
     private final Map<String, Member> last = new HashMap<>();
     private final Set<String> breaches = new TreeSet<>();
+    private volatile String migrating = "";
 
     Pulse(List<Member> hosts, List<String> vms) {
         this.hosts = hosts;
@@ -38,11 +39,22 @@ final class Pulse {
                 if (size > Objects.requireNonNullElse(sizes.put(log, size), 0L)) {
                     Long before = beatNs.put(log, nowNs);
                     Member other = last.put(vm, host);
-                    if (before != null && nowNs - before < TWICE_NS && !host.equals(other)) {
+                    if (before != null && nowNs - before < TWICE_NS && !host.equals(other) && !vm.equals(migrating)) {
                         breaches.add(vm + " ran on " + host.name() + " and " + other.name());
                     }
                 }
             }
+        }
+    }
+
+    /** A VM's log grows on both hosts while it migrates: that is no breach. */
+    void whileMigrating(String vm, Runnable migration) {
+        migrating = vm;
+        try {
+            migration.run();
+            look();
+        } finally {
+            migrating = "";
         }
     }
 
