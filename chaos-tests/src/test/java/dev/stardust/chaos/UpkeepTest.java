@@ -110,6 +110,7 @@ class UpkeepTest {
         operator.out("cluster set cpu-baseline host");
         assertEquals(
                 "X86_64_V2", cluster.api().get("/vms/there").findPath("cpu").asText());
+        assertTrue(operator.out("inspect there").matches("(?s).*\ncpu +x86-64-v2\n.*"));
         List.of("there", "like", "apart").forEach(vm -> works(vm, "node-1"));
 
         long unknown = sent("there", "node-2");
@@ -286,6 +287,12 @@ class UpkeepTest {
 
     @Test
     void pruneFreesWhatWasRemovedAndNothingThatAVmOrSnapshotLiesOn() throws Exception {
+        // Hosts give out copies some seconds after they have joined, and a collection keeps what is offered while it
+        // runs.
+        LocalCluster.await(
+                "copies are in place",
+                Operator.LIMIT_MS,
+                () -> cluster.api().get("/cluster").required("copying").isEmpty());
         byte[] used = image("used", 1);
         image("unused", 2);
         operator.out("run --name reader --memory 32MiB --host node-2 --image used --args rate_mibs=0");

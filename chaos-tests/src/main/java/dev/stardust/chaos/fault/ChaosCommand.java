@@ -47,6 +47,9 @@ public final class ChaosCommand implements Callable<Integer> {
             description = "these in turn, of ${COMPLETION-CANDIDATES} (default: all, shuffled)")
     private List<Fault> named;
 
+    @Option(names = "--leader", description = "strike the registry's leader each time")
+    private boolean atLeader;
+
     @Option(names = "--seed", paramLabel = "SEED", description = "of which fault strikes which host (default 1)")
     private long seed = 1;
 
@@ -55,6 +58,7 @@ public final class ChaosCommand implements Callable<Integer> {
         Random random = new Random(seed);
         List<Fault> faults = faults(random);
         String command = "./stardust chaos --rounds " + faults.size() + " --seed " + seed
+                + (atLeader ? " --leader" : "")
                 + (named == null
                         ? ""
                         : named.stream().map(Fault::toString).collect(Collectors.joining(",", " --faults ", "")));
@@ -118,26 +122,28 @@ public final class ChaosCommand implements Callable<Integer> {
 
     private static List<String> deploy(LocalCluster nodes) {
         ApiClient api = nodes.client(nodes.members().get(0));
+        // A migration brings the serial log ahead of its guest, which the pulse would take for a second one.
+        api.post("/settings/rebalance", Map.of("value", "off"));
         String file = "{name: chaos, vms: [{name: vm, count: " + HOSTS
                 + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
-        Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
+        // On a busy machine the last host is alive well before it takes VMs; a deployment that fails keeps none.
+        LocalCluster.await("the VMs are deployed", Stage.LIMIT_MS, () -> {
+            Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
+            return true;
+        });
         return IntStream.rangeClosed(1, HOSTS).mapToObj(n -> "vm-" + n).toList();
     }
 
-    private static ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
+    private ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
         ReportTable table = new ReportTable("fault", "host", "its VMs", "what came of it");
         stage.settle();
         int round = 0;
         for (Fault fault : faults) {
-            Member host = stage.hostOf(
-                    stage.vms().get(stage.random().nextInt(stage.vms().size())));
-            boolean leads = stage.nodes()
-                    .client(host)
-                    .get("/cluster")
-                    .path("leader")
-                    .asText()
-                    .equals(host.name());
-            String who = host.name() + (leads ? ", the leader" : "");
+            Member host = atLeader
+                    ? leaderWithAVm(stage)
+                    : stage.hostOf(
+                            stage.vms().get(stage.random().nextInt(stage.vms().size())));
+            String who = host.name() + (host.name().equals(leader(stage)) ? ", the leader" : "");
             int its = stage.vmsOn(host).size();
             round++;
             System.out.println("round " + round + ": " + fault + " at " + who);
@@ -146,5 +152,22 @@ public final class ChaosCommand implements Callable<Integer> {
             table.row(fault.toString(), who, Integer.toString(its), became);
         }
         return table;
+    }
+
+    private static String leader(Stage stage) {
+        ApiClient api = stage.nodes().client(stage.nodes().members().get(0));
+        return api.get("/cluster").path("leader").asText();
+    }
+
+    /** Without one there would be no failover to see. */
+    private static Member leaderWithAVm(Stage stage) {
+        Member leader = stage.nodes().member(leader(stage));
+        if (stage.vmsOn(leader).isEmpty()) {
+            ApiClient api = stage.nodes().client(leader);
+            String vm = stage.vms().get(0);
+            stage.pulse().whileMigrating(vm, () -> Jobs.await(api, api.post("/vms/" + vm + "/migrate", Map.of("to", leader.name())), "migrate", job -> {}));
+            stage.settle();
+        }
+        return leader;
     }
 }

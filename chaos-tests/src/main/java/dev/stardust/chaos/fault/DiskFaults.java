@@ -2,6 +2,7 @@ package dev.stardust.chaos.fault;
 
 import static dev.stardust.chaos.ToolException.require;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -25,6 +26,11 @@ final class DiskFaults {
         String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> SmallDisks.fill(host))
                 .orElse("they stayed");
         Member other = stage.otherThan(host);
+        LocalCluster.await(host.name() + " is known to be full, or dead", Stage.LIMIT_MS, () -> {
+            JsonNode cluster = stage.nodes().client(other).get("/cluster");
+            return cluster.path("full").path(0).asText().equals(host.name())
+                    || cluster.path("alive").asInt() < cluster.path("hosts").asInt();
+        });
         Probe probe = stage.probe(other);
         probe.requireReadOn(other);
         require(!LocalCluster.nodeProcesses(host).isEmpty(), host.name() + " has ended on its full disk");
@@ -35,7 +41,7 @@ final class DiskFaults {
         return became;
     }
 
-    /** Each sync of its node is late, and it must still take chunks and start a guest; then each stalls. */
+    /** Each sync of its node is late, and it must still take chunks and start a guest; then each stalls, which no other host's guest may feel. */
     static String slow(Stage stage, Member host) throws IOException, InterruptedException {
         Shim shim = stage.shims().get(host);
         long before = shim.delayedSyncs();
@@ -44,8 +50,11 @@ final class DiskFaults {
         probe.requireReadOn(host);
         probe.remove();
         require(shim.delayedSyncs() > before, host.name() + " took chunks and a VM without a sync");
+        Bystanders others = Bystanders.beside(stage, host);
         shim.delaySyncs(STALLED);
-        String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> {}).orElse("they stayed");
+        String became =
+                stage.untilMoved(host, Stage.OUTLAST_S, second -> others.look()).orElse("they stayed");
+        others.requireRunning();
         shim.delaySyncs(Duration.ZERO);
         return became + "; " + (shim.delayedSyncs() - before) + " syncs were late";
     }

@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 
 /**
@@ -54,6 +55,11 @@ public final class SegmentReader implements AutoCloseable {
             throw new CorruptChunkException("chunk " + id + " has " + chunk.rawLength() + " bytes, not " + rawLength);
         }
         ChunkCodec.decode(chunk, address);
+    }
+
+    /** What the owner has said last of a chunk that was found damaged. */
+    public Optional<MendNote> mended(ChunkId id) {
+        return MendNote.read(folder, id);
     }
 
     private synchronized NativeFile file(int segment) throws IOException {

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.membership.HostAddress;
@@ -24,6 +25,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -130,6 +132,21 @@ class ChunkRingTest {
         assertTrue(report.fetchedBytes() < 20 << 20, "compressed chunks grew on the way");
         assertHolds(c.store, image);
         assertEquals(0, fetch(c, image.keySet()).fetched());
+    }
+
+    @Test
+    void aHostWhoseDiskIsFullIsGivenChunksOnlyIfTooFewOthersHaveRoom() throws IOException {
+        start(PATIENT_MS);
+        setRing(RING);
+        byte[] raw = chunkOwnedBy("host-b", "host-a");
+        ChunkId id = Blake3.hash(raw);
+        a.node.sparing(() -> Set.of("host-b"));
+        importInto(a, Map.of(id, raw));
+        new CopyPass(a.node, HashRing.of(RING), RING.members().keySet(), 0).run(Progress.NONE);
+        assertEquals(List.of("host-a", "host-c"), holders(id));
+
+        new CopyPass(a.node, HashRing.of(RING), Set.of("host-a", "host-b"), 0).run(Progress.NONE);
+        assertTrue(b.store.has(id));
     }
 
     @Test

@@ -65,9 +65,16 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 () -> {
                     host.keepMetaFiles();
                     host.restartIfClosed(System.nanoTime());
+                    host.standOnlyAsVoter();
                 },
                 CHECK_MS,
                 CHECK_MS,
+                TimeUnit.MILLISECONDS);
+        // Not on the guard's thread, which waits for the same disk.
+        var unusedToo = thread.scheduleWithFixedDelay(
+                new LogStallWatch(host, settings.electionTimeoutMs())::tick,
+                LogStallWatch.TICK_MS,
+                LogStallWatch.TICK_MS,
                 TimeUnit.MILLISECONDS);
     }
 
@@ -134,6 +141,11 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                                     cause);
                         },
                         thread);
+    }
+
+    @Override
+    public CompletionStage<?> heard() {
+        return caller.heard(settings.deadlineMs());
     }
 
     @Override

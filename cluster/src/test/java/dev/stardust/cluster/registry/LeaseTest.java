@@ -8,7 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -32,6 +34,24 @@ class LeaseTest {
         @Override
         public void lost() {
             losses.incrementAndGet();
+        }
+    }
+
+    @Test
+    void aHostThatHearsNobodyDoesNotProlongItsLease() throws Exception {
+        FakeRegistry registry = new FakeRegistry();
+        CountDownLatch asked = new CountDownLatch(2);
+        CompletableFuture<Void> hears = new CompletableFuture<>();
+        registry.hearsBy(() -> {
+            asked.countDown();
+            return hears;
+        });
+        LeaseKeeper keeper = LeaseKeeper.start(registry, "deaf", "boot-1", 100, System::nanoTime, new Holder());
+        try (keeper) {
+            until("it wants to renew again", () -> asked.getCount() == 0);
+            assertEquals(List.of(), registry.now().leaseViews());
+            hears.complete(null);
+            until("it has its lease", () -> registry.now().get("alive/deaf").isPresent());
         }
     }
 

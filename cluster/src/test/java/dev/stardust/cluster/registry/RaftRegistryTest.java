@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
@@ -26,6 +27,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.exceptions.StateMachineException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -134,6 +136,59 @@ class RaftRegistryTest {
             peers.close();
             run("umount", "-l", small.toString());
         }
+    }
+
+    @Test
+    void aLeaderWhoseDiskStallsLetsTheOthersGoOn() throws Exception {
+        peers.cluster(3);
+        RaftRegistry stalled = peers.running.get(peers.leader());
+        RaftRegistry other = peers.running.values().stream()
+                .filter(peer -> !peer.equals(stalled))
+                .findAny()
+                .orElseThrow();
+        get(other.commit(TestPeers.put("before", "x")));
+        StalledLog log = new StalledLog(stalled);
+        try (log) {
+            assertTrue(get(other.commit(TestPeers.put("meanwhile", "y"))).applied());
+            until("it leads no more", () -> stalled.leaderTerm().isEmpty());
+        }
+        assertEquals(List.of("y"), values(get(stalled.current()).under("meanwhile")));
+    }
+
+    @Test
+    @Tag("soak")
+    void aListenerOutlivesTheLossOfTwoLeaders() throws Exception {
+        RaftRegistry listener = peers.cluster(4).get(3);
+        Object server = listener.host().server();
+        peers.stop(peers.leader());
+        get(listener.commit(TestPeers.put("after", "one")));
+        until("it will not stand", listener.host()::standsAside);
+        peers.stop(peers.leader());
+        until(
+                "its time to stand has come",
+                () -> listener.host().division().orElseThrow().getInfo().isCandidate());
+
+        for (String id : List.of("n1", "n2", "n3")) {
+            if (!peers.running.containsKey(id)) {
+                peers.start((id.equals("n1") ? peers.first(id) : peers.joining(id)).existing());
+            }
+        }
+        assertTrue(get(listener.commit(TestPeers.put("after", "two"))).applied());
+        assertEquals(server, listener.host().server());
+    }
+
+    @Test
+    void aLeaderThatHearsNobodyKnowsItThoughItCouldAnswerItsOwnReads() throws Exception {
+        peers.cluster(2);
+        String leading = peers.leader();
+        RaftRegistry leader = peers.running.get(leading);
+        get(leader.current());
+        get(leader.heard());
+        peers.stop(leading.equals("n1") ? "n2" : "n1");
+        until("a heartbeat is overdue", () -> !leader.host().hasJustHeard());
+        CompletableFuture<?> heard = leader.heard().toCompletableFuture();
+        until("it has stepped down", () -> leader.leaderTerm().isEmpty());
+        assertFalse(heard.isDone());
     }
 
     private static boolean logFailed(RaftRegistry registry) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -42,7 +43,10 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "stop", mixinStandardHelpOptions = true, description = "Ends VMs; their disks are kept.")
+    @Command(
+            name = "stop",
+            mixinStandardHelpOptions = true,
+            description = "Ends VMs; their disks are kept, but for those of --rm.")
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
 
@@ -60,6 +64,28 @@ final class LifecycleCommands {
         @Override
         void apply(ApiClient client, String vm) {
             JsonNode there = client.tree(Vms.GET, null, "", vm);
+            if (!there.path("remove").asBoolean()) {
+                stop(client, vm, there);
+                return;
+            }
+            try {
+                stop(client, vm, there);
+                // The cluster would do that too, but only after seconds in which its name is taken.
+                client.tree(Vms.REMOVE, null, "", vm);
+            } catch (CliException e) {
+                if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
+                    throw e;
+                }
+            }
+        }
+
+        /** Whoever looks on at it removes it too, and may be first. */
+        private static boolean exists(ApiClient client, String vm) {
+            return Stream.of(client.ask(Vms.LIST, null))
+                    .anyMatch(one -> one.name().equals(vm));
+        }
+
+        final void stop(ApiClient client, String vm, JsonNode there) {
             if (there.path("ready").asBoolean()) {
                 shutDown(client, vm, timeS == null ? there.path("stopTimeoutS").asInt(REST_S) : timeS);
             } else if (timeS == null || timeS <= 0 || !pressed(client, vm)) {
@@ -114,7 +140,7 @@ final class LifecycleCommands {
     static final class Restart extends Stop {
         @Override
         void apply(ApiClient client, String vm) {
-            super.apply(client, vm);
+            stop(client, vm, client.tree(Vms.GET, null, "", vm));
             client.ask(Vms.START, null, vm);
         }
     }

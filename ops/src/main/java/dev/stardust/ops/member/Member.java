@@ -1,6 +1,7 @@
 package dev.stardust.ops.member;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.SharedDisks;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -214,11 +215,12 @@ public final class Member implements AutoCloseable {
         opened.push(registry.watch("", this::noteLostLease));
         chunks = opening(new ChunkNode(
                 identity.hostId(), store, transport, ring, ChunkPeers.of(directory, () -> node.classicSystem())));
+        chunks.sparing(() -> catalog.now().full());
         SharedDisks shared = sharedDisks(data);
         RingTier ringTier = chunks.tier();
         DiskArrivals arrivals = opening(new DiskArrivals(store, ringTier, QUIET_MS));
         FirstReads firstReads = new FirstReads(registry, chunks::tier, arrivals, START_MS, blocking);
-        machineEvents = new MachineEvents(shared, arrivals, firstReads);
+        machineEvents = new MachineEvents(shared, arrivals, opening(new DiskMender(store, ringTier)), firstReads);
         workers =
                 opening(await("looking for running workers", Workers.open(workerSettings(), machineEvents, launcher)));
         logs = new SerialLogs(data.resolve("vms"), blocking);
@@ -259,7 +261,8 @@ public final class Member implements AutoCloseable {
                 () -> NodeGuardian.create(this),
                 credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
-        opened.push(new CopyKeeper(identity.hostId(), catalog, chunks, (long) settings.copyMibs() << 20));
+        opened.push(new CopyKeeper(identity.hostId(), registry, catalog, chunks, (long) settings.copyMibs() << 20));
+        opened.push(new SpaceKeeper(identity.hostId(), registry, keepers.events(), data));
         opening(keepers).begin(this);
     }
 
@@ -346,7 +349,8 @@ public final class Member implements AutoCloseable {
                 hypervisors.kvm().linux(),
                 WireVersion.CURRENT,
                 true,
-                HostEntry.LEVEL);
+                HostEntry.LEVEL,
+                hypervisors.lackedCpus());
         String bootId = UUID.randomUUID().toString();
         leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
         List<Op> enter = List.of(

@@ -18,6 +18,7 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.actor.Reasons;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -80,7 +81,7 @@ final class UpkeepRoutes {
                     name,
                     vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()),
                     vm.host(),
-                    reasons.where(),
+                    reasons.where() + reasons.trouble(),
                     picture.vms().get(name).ruled().restartWords(),
                     reasons.death(member.registry().voters().size(), Instant.now()),
                     reasons.balance(),
@@ -159,7 +160,16 @@ final class UpkeepRoutes {
                 .catalog()
                 .change(
                         "setting " + setting.label(),
-                        picture -> new Change<>(List.of(), List.of(write), new Setting(setting.label(), value)));
+                        picture -> new Change<>(
+                                List.of(),
+                                List.of(write),
+                                new Setting(
+                                        setting.label(),
+                                        value,
+                                        setting == ClusterSetting.CPU_BASELINE
+                                                ? CpuBaseline.warning(value, picture)
+                                                        .orElse(null)
+                                                : null)));
     }
 
     private CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {

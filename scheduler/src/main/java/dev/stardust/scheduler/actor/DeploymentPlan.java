@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -383,7 +384,11 @@ public final class DeploymentPlan {
                 picture.hostName(step.place().host()),
                 vm.spec().needs(),
                 vm.group().equals(step.before().group()) ? "" : vm.group(),
-                itsVolumes);
+                itsVolumes,
+                Rules.NONE,
+                Map.of(),
+                Set.of(),
+                host -> picture.unfit(vm, host));
     }
 
     private void addGone() {

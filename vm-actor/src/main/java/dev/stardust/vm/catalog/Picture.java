@@ -169,6 +169,11 @@ public final class Picture {
         return new Kernels(all(Kind.KERNELS), all(Kind.SETTINGS).get(Kind.DEFAULT_KERNEL));
     }
 
+    /** Ids of the living hosts whose disk is full. */
+    public Set<String> full() {
+        return all(Kind.FULL).keySet();
+    }
+
     /** What is known of a host's node. */
     public HostState stateOf(String host) {
         return living().contains(host)
@@ -283,6 +288,11 @@ public final class Picture {
     public int costMib(VmEntry vm, String host) {
         HostEntry on = hosts().get(host);
         return vm.spec().costMib(on == null ? Hypervisor.AUTO : on.runs(vm.spec()));
+    }
+
+    /** Why a host's CPU is none for a VM; see {@link HostEntry#unfitFor}. */
+    public Optional<String> unfit(VmEntry vm, String host) {
+        return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec()));
     }
 
     /** The VMs that have a volume, running or not. */

@@ -39,6 +39,7 @@ public final class Roots {
             Kind.COPIES,
             Kind.LABELS,
             Kind.FENCED,
+            Kind.FULL,
             Kind.GUARDS,
             Kind.ARRIVALS,
             Kind.LEFT_BEHIND,
