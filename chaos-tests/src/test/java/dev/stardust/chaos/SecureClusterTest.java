@@ -2,6 +2,7 @@ package dev.stardust.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -10,20 +11,25 @@ import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.GuestThread;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.TokenFile;
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -33,6 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 class SecureClusterTest {
     private static final String GUEST = "fill_mib=4 ws_mib=2 rate_mibs=1 disk_kibs=64 disk_ws_mib=1 hb_ms=250";
+    private static final int TLS_ALERT = 0x15;
 
     @Test
     void aClusterIsSecuredRecoveredAndRestoredWhileItsVmRunsOn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
@@ -44,9 +51,14 @@ class SecureClusterTest {
             Operator operator = new Operator(nodes, first);
             cluster.run("web", second, 32, GUEST);
             operator.type("cluster token").refused(6, "cluster secure");
-            assertEquals("with TLS: node-1, node-2\n", operator.out("cluster secure"));
+            FutureTask<Cli.Answer> secure = begin(operator, "cluster secure");
+            operator.at("node-2").await("/cluster", "", "{\"host\":\"node-2\",\"stage\":\"speaks\"}");
+            assertEquals("with TLS: node-1, node-2\n", secure.get().ok().out());
+            assertEquals(
+                    "node-1 accepts TLS\nnode-2 speaks TLS\nnode-1 refuses plain text\nnode-2 refuses plain text\n",
+                    secure.get().err());
             assertTrue(operator.out("cluster status --node https://127.0.0.1:" + second.portBase())
-                    .contains("with TLS"));
+                    .contains(", with TLS"));
             assertStrangersAreRefused(first, Trust.of(folder.resolve(TokenFile.AUTHORITY)));
 
             Member third = nodes.add("node-3", "127.0.0.1", LocalCluster.freePortBase(1), command -> command);
@@ -93,6 +105,79 @@ class SecureClusterTest {
         }
     }
 
+    @Test
+    @Tag("soak")
+    void aSwitchThatWasBrokenOffAndMissedAHostIsFinishedWithoutAFailover(
+            @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
+            LocalCluster nodes = cluster.nodes();
+            Member first = nodes.member("node-1");
+            Member second = nodes.member("node-2");
+            Operator operator = new Operator(nodes, first);
+            Operator last = operator.at("node-3");
+            operator.with(
+                            "deploy",
+                            "{name: kept, vms: [{name: kept, count: 3, memory: 32MiB, restart: always, rebalance: false, args: rate_mibs=0}]}")
+                    .ok();
+            List<String> kept = List.of("kept-1", "kept-2", "kept-3");
+            kept.forEach(operator::awaitGuarded);
+            List<List<GuestThread>> guests = guests(nodes, kept);
+            cluster.run("web", second, 32, GUEST);
+
+            FutureTask<Cli.Answer> broken = begin(operator, "cluster secure");
+            last.await("/cluster/standing", "tls", "speaks");
+            LocalCluster.killNode(first);
+            assertNotEquals(0, broken.get().code());
+            nodes.start(first);
+            for (Member member : nodes.members()) {
+                operator.at(member.name()).await("/cluster/standing", "member", "true");
+            }
+            String status = last.out("cluster status");
+            assertTrue(
+                    status.contains("half switched")
+                            && status.contains("node-2 accepts TLS")
+                            && status.contains("node-3 speaks TLS"),
+                    status);
+            last.type("cluster token").refused(6, "half switched");
+            last.out("migrate web --to node-3");
+            last.out("migrate web --to node-2");
+
+            // From here on each restart takes the majority with it.
+            Operator.signal("TERM", LocalCluster.nodeProcesses(second));
+            LocalCluster.await("node-2 has ended", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
+                    .isEmpty());
+            assertEquals(
+                    "with TLS: node-1, node-3\nnode-2 did not answer: start it, and run this again\n",
+                    last.out("cluster secure"));
+            assertTrue(last.out("cluster status").contains("node-2 accepts TLS"));
+            nodes.start(second);
+            nodes.awaitState(second, "starting", Operator.LIMIT_MS);
+            assertEquals(
+                    "node-2 refuses plain text\n",
+                    operator.type("cluster secure").ok().err());
+
+            assertTrue(last.out("cluster status").contains(", with TLS"));
+            kept.forEach(operator::awaitGuarded);
+            assertEquals(guests, guests(nodes, kept));
+            assertStrangersAreRefused(second, Trust.of(folder.resolve(TokenFile.AUTHORITY)));
+        }
+    }
+
+    private static FutureTask<Cli.Answer> begin(Operator operator, String line) {
+        FutureTask<Cli.Answer> answer = new FutureTask<>(() -> operator.type(line));
+        new Thread(answer, line).start();
+        return answer;
+    }
+
+    /** For each of these VMs, the threads that run it anywhere. */
+    private static List<List<GuestThread>> guests(LocalCluster nodes, List<String> vms) {
+        return vms.stream()
+                .map(vm -> nodes.members().stream()
+                        .flatMap(member -> GuestThread.of(member.data(), vm).stream())
+                        .toList())
+                .toList();
+    }
+
     /** Who knows the authority, and has no certificate of it and no token, gets nothing. */
     private static void assertStrangersAreRefused(Member node, SSLContext stranger) throws IOException {
         HttpsURLConnection api = (HttpsURLConnection) URI.create("https://127.0.0.1:" + node.portBase() + "/v1/vms")
@@ -112,6 +197,12 @@ class SecureClusterTest {
                                 })
                                 instanceof SocketTimeoutException,
                         "port " + port + " waits for what a stranger says");
+            }
+            try (Socket plain = new Socket("127.0.0.1", port)) {
+                plain.setSoTimeout(20_000);
+                plain.getOutputStream().write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                int answer = plain.getInputStream().read();
+                assertTrue(answer < 0 || answer == TLS_ALERT, "port " + port + " answers plain text");
             }
         }
     }

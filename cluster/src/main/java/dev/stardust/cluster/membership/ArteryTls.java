@@ -17,12 +17,14 @@ record ArteryTls(Credentials credentials) implements SSLEngineProvider {
 
     @Override
     public SSLEngine createServerSSLEngine(String host, int port) {
-        return credentials.engine(host, port, false);
+        SSLEngine tls = credentials.engine(host, port, false);
+        return Credentials.stageOf(credentials).takesPlainText() ? OptionalTlsEngine.either(tls) : tls;
     }
 
     @Override
     public SSLEngine createClientSSLEngine(String host, int port) {
-        return credentials.engine(host, port, true);
+        SSLEngine tls = credentials.engine(host, port, true);
+        return Credentials.stageOf(credentials).dialsTls() ? tls : OptionalTlsEngine.plain(tls);
     }
 
     @Override

@@ -10,8 +10,6 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.grpc.GrpcConfigKeys;
-import org.apache.ratis.grpc.GrpcTlsConfig;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -62,7 +60,7 @@ final class RaftHost {
 
     RaftHost(RaftSettings settings, LocalView view, Credentials credentials) throws IOException {
         if (credentials != null) {
-            GrpcConfigKeys.TLS.setConf(parameters, new GrpcTlsConfig(credentials, credentials.trust(), true));
+            RaftTls.configure(parameters, credentials);
         }
         this.settings = settings;
         this.view = view;

@@ -30,6 +30,7 @@ public final class Credentials extends X509ExtendedKeyManager {
 
     private final Authority authority;
     private final String address;
+    private final TlsStage stage;
     private final Supplier<Instant> clock;
     private final X509TrustManager trust;
     private final SSLContext context;
@@ -41,11 +42,22 @@ public final class Credentials extends X509ExtendedKeyManager {
 
     /** Those of the node at that address. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock) {
+        this(authority, address, clock, TlsStage.REQUIRES);
+    }
+
+    /** The same of a node that is at this stage. */
+    public Credentials(Authority authority, String address, Supplier<Instant> clock, TlsStage stage) {
+        this.stage = stage;
         this.authority = authority;
         this.address = address;
         this.clock = clock;
         trust = Trust.in(authority.certificate());
         context = Trust.context(this, trust);
+    }
+
+    /** That of a node with these; null is for one that has none. */
+    public static TlsStage stageOf(Credentials credentials) {
+        return credentials == null ? TlsStage.PLAIN : credentials.stage;
     }
 
     public Authority authority() {

@@ -7,10 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Base64;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
@@ -57,5 +60,24 @@ class AuthorityTest {
         assertThrows(ClusterException.class, () -> new JoinToken(token.untilS() + 1, token.authority(), token.proof())
                 .require(ours, now));
         assertThrows(ClusterException.class, () -> JoinToken.parse(token.text().substring(1)));
+    }
+
+    @Test
+    void anAuthorityOpensWithTheEnvelopeThatItWasSealedForAlone() throws IOException {
+        KeyEnvelope envelope = new KeyEnvelope();
+        String sealed = KeyEnvelope.seal(ours, envelope.offer());
+
+        assertEquals(ours, envelope.open(sealed));
+        String overheard = new String(Base64.getDecoder().decode(sealed.split(" ")[1]), StandardCharsets.ISO_8859_1);
+        assertTrue(ours.secretText().lines().filter(line -> line.length() > 16).noneMatch(overheard::contains));
+        assertThrows(IOException.class, () -> new KeyEnvelope().open(sealed));
+        for (String damaged : List.of(
+                "",
+                "a b",
+                sealed.substring(0, sealed.length() - 8),
+                new KeyEnvelope().offer() + sealed.substring(sealed.indexOf(' ')))) {
+            assertThrows(IOException.class, () -> envelope.open(damaged), damaged);
+        }
+        assertThrows(IOException.class, () -> KeyEnvelope.seal(ours, "AAAA"));
     }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.api;
 
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.TlsStage;
 import java.nio.ByteBuffer;
 import org.eclipse.jetty.http.HttpVersion;
 import org.eclipse.jetty.io.Connection;
@@ -20,8 +21,6 @@ import org.eclipse.jetty.util.ssl.SslContextFactory;
 
 /** Takes TLS at the port of plain HTTP. Nothing of it is loaded before the first such connection. */
 final class OptionalTls extends AbstractConnectionFactory implements ConnectionFactory.Detecting {
-    /** The first byte of a TLS connection. */
-    private static final int HANDSHAKE = 0x16;
 
     private final Door door;
     private SslConnectionFactory tls;
@@ -45,7 +44,7 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
         if (!first.hasRemaining()) {
             return Detection.NEED_MORE_BYTES;
         }
-        return first.get(first.position()) == HANDSHAKE && door.tls().isPresent()
+        return first.get(first.position()) == TlsStage.HANDSHAKE && door.tls().isPresent()
                 ? Detection.RECOGNIZED
                 : Detection.NOT_RECOGNIZED;
     }

@@ -11,8 +11,10 @@ import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** What {@code stardust cluster} does for encryption, and after a disaster. */
 final class ClusterCareCommands {
@@ -45,11 +47,20 @@ final class ClusterCareCommands {
             name = "secure",
             mixinStandardHelpOptions = true,
             description =
-                    "Switches a cluster from plain text to TLS, for good. VMs run on; commands wait some seconds.")
+                    "Switches a cluster from plain text to TLS, for good, host by host. VMs run on. Run it again to finish one that is half switched.")
     static final class Secure extends AskCommand<Clusters.Secured> {
+        @Spec
+        private CommandSpec command;
+
         @Override
         Clusters.Secured ask(ApiClient client) {
-            return Jobs.result(client, Clusters.SECURE, null, "");
+            return ApiClient.read(
+                    Jobs.await(
+                            client,
+                            client.tree(Clusters.SECURE, null, ""),
+                            "",
+                            new JobNews(command.commandLine().getErr())),
+                    Clusters.Secured.class);
         }
 
         @Override

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Made;
@@ -80,7 +81,15 @@ final class ClusterCommand {
 
         @Override
         void show(PrintWriter out, Cluster s) {
-            out.println("cluster   " + s.uuid() + (Boolean.TRUE.equals(s.tls()) ? ", with TLS" : ""));
+            out.println("cluster   " + s.uuid()
+                    + (s.switching() != null
+                            ? ", half switched to TLS: 'stardust cluster secure' finishes that"
+                            : Boolean.TRUE.equals(s.tls()) ? ", with TLS" : ""));
+            if (s.switching() != null) {
+                s.switching()
+                        .forEach(host -> out.println("          " + host.host() + " "
+                                + TlsStage.of(host.stage()).map(TlsStage::text).orElse(host.stage())));
+            }
             out.println("leader    " + s.leader() + (s.term() == 0 ? "" : "  (term " + s.term() + ")"));
             if (s.leader().equals(Nodes.NO_LEADER)) {
                 out.println(

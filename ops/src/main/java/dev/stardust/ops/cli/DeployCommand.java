@@ -88,7 +88,7 @@ final class DeployCommand implements Callable<Integer> {
                         client,
                         job,
                         "deploy",
-                        new UpdateNews(spec.commandLine().getErr()),
+                        new JobNews(spec.commandLine().getErr()),
                         state -> detach && state.path("result").has("changes")),
                 Plan.class);
         output.print(out, result, o -> (detach ? changes(result) : PsCommand.table(result.vms())).print(o));

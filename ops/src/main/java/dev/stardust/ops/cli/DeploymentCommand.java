@@ -113,7 +113,7 @@ final class DeploymentCommand {
                             client,
                             client.tree(operation, body, "", name),
                             "",
-                            new UpdateNews(command.commandLine().getErr())),
+                            new JobNews(command.commandLine().getErr())),
                     Plan.class);
         }
 

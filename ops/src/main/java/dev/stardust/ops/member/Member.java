@@ -22,6 +22,7 @@ import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -204,7 +205,7 @@ public final class Member implements AutoCloseable {
         StreamTransport transport = opening(
                         StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()))
                 .reserving()
-                .sealing(credentials != null);
+                .sealing(tlsStage().dialsTls());
         store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(temporary(settings));
         catalog.holdBy(store);
@@ -345,7 +346,8 @@ public final class Member implements AutoCloseable {
                 hypervisors.kvm().linux(),
                 WireVersion.CURRENT,
                 true,
-                HostEntry.LEVEL);
+                HostEntry.LEVEL,
+                tlsStage().label());
         String bootId = UUID.randomUUID().toString();
         leaseUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(LEASE_TTL_MS);
         List<Op> enter = List.of(
@@ -384,6 +386,11 @@ public final class Member implements AutoCloseable {
 
     public boolean speaksTls() {
         return credentials != null;
+    }
+
+    /** That which its parts were started at. */
+    public TlsStage tlsStage() {
+        return Credentials.stageOf(credentials);
     }
 
     /** Whether no majority has renewed its lease in time. */
@@ -544,7 +551,7 @@ public final class Member implements AutoCloseable {
                         vmHost,
                         workers,
                         host)
-                .sealing(credentials != null)
+                .sealing(tlsStage().dialsTls())
                 .sparing(new PageOffers(leftMemories, chunks::tier, blocking))
                 .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
         return Migrations.create(

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.api.Door;
 import dev.stardust.ops.cli.ApiClient;
@@ -21,6 +22,9 @@ import javax.net.ssl.SSLContext;
 final class NodeKeys implements Door {
     private static final String KEY_FILE = "authority.key";
 
+    /** Beside the key while the node takes plain text too. */
+    private static final String STAGE_FILE = "tls-stage";
+
     private final Settings settings;
     private volatile String token;
     private volatile Credentials credentials;
@@ -33,8 +37,9 @@ final class NodeKeys implements Door {
             if (OwnerOnly.isExposed(file)) {
                 throw new ClusterException(ErrorCode.REFUSED, "others may read the cluster's key: chmod 600 " + file);
             }
+            TlsStage stage = storedStage();
             try {
-                use(Authority.parse(Files.readString(file)));
+                use(Authority.parse(Files.readString(file)), stage);
             } catch (IOException e) {
                 throw new ClusterException(
                         ErrorCode.REFUSED, file + ": " + e.getMessage() + "; copy it from another node");
@@ -42,18 +47,43 @@ final class NodeKeys implements Door {
         }
     }
 
-    private void use(Authority authority) {
-        credentials = new Credentials(authority, settings.bind(), Instant::now);
+    private TlsStage storedStage() throws IOException {
+        Path file = settings.data().resolve(STAGE_FILE);
+        if (!Files.exists(file)) {
+            return TlsStage.REQUIRES;
+        }
+        return TlsStage.of(Files.readString(file).strip())
+                .filter(TlsStage.PLAIN::isBefore)
+                .orElseThrow(
+                        () -> new ClusterException(
+                                ErrorCode.REFUSED,
+                                file
+                                        + " is damaged: write 'accepts' into it, start the node, and run 'stardust cluster secure'"));
     }
 
-    /** From now on it speaks TLS. */
+    private void use(Authority authority, TlsStage stage) {
+        credentials = new Credentials(authority, settings.bind(), Instant::now, stage);
+    }
+
+    /** From now on it speaks TLS alone. */
     void adopt(Authority authority) throws IOException {
+        adopt(authority, TlsStage.REQUIRES);
+    }
+
+    /** From now on it is at that stage. */
+    void adopt(Authority authority, TlsStage stage) throws IOException {
+        // Before the key, which alone stands for the last stage.
+        if (stage.takesPlainText()) {
+            TokenFile.replace(settings.data().resolve(STAGE_FILE), stage.label());
+        } else {
+            Files.deleteIfExists(settings.data().resolve(STAGE_FILE));
+        }
         for (Path folder :
                 List.of(settings.data(), settings.tokenFile().toAbsolutePath().getParent())) {
             TokenFile.replace(folder.resolve(TokenFile.AUTHORITY), authority.publicText());
         }
         TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
-        use(authority);
+        use(authority, stage);
     }
 
     /** From now on this is the API token. */
@@ -82,6 +112,10 @@ final class NodeKeys implements Door {
         return credentials;
     }
 
+    TlsStage stage() {
+        return Credentials.stageOf(credentials);
+    }
+
     /** Fails with REFUSED if it has none. */
     Authority authority() {
         if (credentials == null) {
@@ -94,6 +128,12 @@ final class NodeKeys implements Door {
 
     /** Refuses a cluster in plain text where others could get into it. */
     void requireSafe() {
+        if (credentials != null && stage().takesPlainText() && settings.needsTls()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "--bind " + settings.bind() + " is reachable from outside and this host is half switched to TLS:"
+                            + " start the node with --insecure once more, and run 'stardust cluster secure'");
+        }
         if (credentials == null && settings.needsTls()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -105,7 +145,7 @@ final class NodeKeys implements Door {
 
     /** A client of another node, as this one speaks. */
     ApiClient client(String address) {
-        return new ApiClient(address, token, tls().orElse(null));
+        return new ApiClient(address, token, stage().dialsTls() ? credentials.context() : null);
     }
 
     @Override
@@ -120,6 +160,6 @@ final class NodeKeys implements Door {
 
     @Override
     public boolean takesPlainText() {
-        return credentials == null && settings.insecure();
+        return stage().takesPlainText() && settings.insecure();
     }
 }

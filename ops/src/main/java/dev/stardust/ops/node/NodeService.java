@@ -19,6 +19,7 @@ import dev.stardust.ops.routes.MemberRoutes;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -45,6 +46,7 @@ final class NodeService implements AutoCloseable {
         seat = new Seat(settings, keys, identity, launcher);
         recoveries = new Recoveries(settings, seat, keys);
         securing = new Securing(settings, seat, keys);
+        TlsSwitch tlsSwitch = new TlsSwitch(seat, keys, securing, recoveries);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
@@ -57,7 +59,21 @@ final class NodeService implements AutoCloseable {
                         Clusters.ENROL,
                         call -> CompletableFuture.completedStage(
                                 securing.enrol(call.body().token())))
-                .on(Clusters.SECURE, call -> later(securing::secure))
+                .on(Clusters.SECURE, call -> later(() -> tlsSwitch.run(call.job()::partial)))
+                .on(Clusters.OFFER, call -> CompletableFuture.completedStage(securing.offer()))
+                .on(
+                        Clusters.STEP,
+                        call -> later(() -> {
+                            requireCluster();
+                            securing.step(call.body());
+                            return self;
+                        }))
+                .on(
+                        Clusters.SETTLE,
+                        call -> later(() -> {
+                            securing.rest(Duration.ZERO);
+                            return self;
+                        }))
                 .on(
                         Clusters.ADOPT,
                         call -> later(() -> {
@@ -167,6 +183,11 @@ final class NodeService implements AutoCloseable {
 
     private String enter(Sponsor sponsor) throws IOException, InterruptedException {
         Nodes.Cluster cluster = sponsor.cluster();
+        if (cluster.switching() != null && keys.credentials() == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "that cluster is half switched to TLS: finish 'stardust cluster secure', then join with a --token of 'stardust cluster token'");
+        }
         if (Boolean.TRUE.equals(cluster.tls()) && keys.credentials() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED, "that cluster speaks TLS: join with a --token of 'stardust cluster token'");

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
@@ -117,16 +118,17 @@ final class Recoveries implements AutoCloseable {
     Clusters.Standing standing(String asker) {
         RegistryState state = seat.state();
         Identity self = seat.identity();
+        TlsStage stage = keys.stage();
         return new Clusters.Standing(
                 self.hostId(),
                 self.cluster(),
                 self.generation(),
                 state.revision(),
                 seat.now()
-                        .filter(member -> !member.isCutOff()
-                                && member.speaksTls() == keys.tls().isPresent())
+                        .filter(member -> !member.isCutOff() && member.tlsStage() == stage)
                         .isPresent(),
-                state.get(Kind.REMOVED.key(asker)).isPresent());
+                state.get(Kind.REMOVED.key(asker)).isPresent(),
+                stage.label());
     }
 
     Clusters.Backup backup() {

@@ -10,6 +10,7 @@ import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -44,6 +45,9 @@ final class Seat implements AutoCloseable {
     private volatile CompletableFuture<Void> seated = new CompletableFuture<>();
     private volatile boolean waits;
     private volatile boolean closed;
+
+    /** Those that the registry was opened with: the node's may be of the next stage by the time that the other parts start. */
+    private Credentials credentials;
 
     Seat(Settings settings, NodeKeys keys, Identity identity, WorkerLauncher launcher) {
         this.settings = settings;
@@ -217,13 +221,14 @@ final class Seat implements AutoCloseable {
             throw new IOException("the node ends");
         }
         RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
-        registry = RaftRegistry.start(existing ? raft.existing() : raft, keys.credentials());
+        credentials = keys.credentials();
+        registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials);
         return registry;
     }
 
     private void become(RaftRegistry open) throws IOException, InterruptedException {
         try {
-            member = Member.start(settings, identity, open, launcher, WorkerMain.class, keys.credentials());
+            member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials);
         } finally {
             registry = member == null ? null : open; // One that fails has closed it.
         }

@@ -3,37 +3,41 @@ package dev.stardust.ops.node;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.cluster.security.KeyEnvelope;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Switches a cluster from plain text to TLS, and lets nodes into one that speaks it. Calls block. */
-record Securing(Settings settings, Seat seat, NodeKeys keys) {
+/** How a node comes by its cluster's authority: by a join token, or step by step from a {@link TlsSwitch}. Calls block. */
+final class Securing {
     /** How long hosts expect to be without a majority. */
     static final Duration PAUSE = Duration.ofMinutes(2);
 
     private static final Logger LOG = LoggerFactory.getLogger(Securing.class);
     private static final int USUAL_TOKEN_S = 3_600;
     private static final int LONGEST_TOKEN_S = 30 * 86_400;
-    private static final long LOOK_MS = 300;
 
-    /** The setting with the id of the host that has made the authority of a cluster in plain text. */
-    private static final String SWITCHED_BY = "secured-by";
+    private final Settings settings;
+    private final Seat seat;
+    private final NodeKeys keys;
+
+    /** From its offer until it is opened, or null: what was overheard stays sealed also when the node is captured later. */
+    private KeyEnvelope envelope;
+
+    Securing(Settings settings, Seat seat, NodeKeys keys) {
+        this.settings = settings;
+        this.seat = seat;
+        this.keys = keys;
+    }
 
     Clusters.Token token(Integer seconds) {
         int life = Objects.requireNonNullElse(seconds, USUAL_TOKEN_S);
@@ -41,11 +45,11 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
             throw new ClusterException(ErrorCode.USAGE, "a join token lives from a second to 30 days");
         }
         return new Clusters.Token(
-                JoinToken.of(keys.authority(), Instant.now().plusSeconds(life)).text());
+                JoinToken.of(admitting(), Instant.now().plusSeconds(life)).text());
     }
 
     Clusters.Keys enrol(String token) {
-        JoinToken.parse(token).require(keys.authority(), Instant.now());
+        JoinToken.parse(token).require(admitting(), Instant.now());
         return new Clusters.Keys(keys.authority().secretText(), keys.token());
     }
 
@@ -58,110 +62,76 @@ record Securing(Settings settings, Seat seat, NodeKeys keys) {
         keys.adopt(given.token());
     }
 
-    /** All hosts that answer; for the others it is asked again. */
-    Clusters.Secured secure() throws IOException, InterruptedException {
-        Peers peers = new Peers(seat, keys);
-        Picture picture = keys.credentials() == null
-                ? seat.member().catalog().current().toCompletableFuture().join()
-                : Picture.of(seat.state());
-        picture.requireUpgraded();
-        Map<String, String> waiting = peers.others(picture);
-        if (keys.credentials() != null) {
-            peers.answering(waiting).forEach(peer -> waiting.remove(peer.host()));
+    /** A newcomer refuses plain text, which other hosts may speak for as long as this one takes it. */
+    private Authority admitting() {
+        Authority authority = keys.authority();
+        if (keys.stage().takesPlainText()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this cluster is half switched to TLS, and takes no new host: finish 'stardust cluster secure' first");
         }
-        Function<String, ApiClient> plain = address -> new ApiClient(address, keys.token());
-        if (keys.credentials() == null) {
-            claim();
-        }
-        // No secret goes out in plain text in a cluster that never spoke it.
-        boolean mixed = keys.credentials() == null
-                || picture.find(Kind.SETTINGS, SWITCHED_BY).isPresent();
-        List<Peers.Peer> switching = mixed ? peers.answering(waiting, plain) : List.of();
-        Authority authority = keys.credentials() == null
-                ? Authority.make(seat.identity().cluster(), Instant.now())
-                : keys.authority();
-        for (Peers.Peer peer : switching) {
-            Sponsor.told(() -> plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
-        }
-        // This node first: from then on a second try takes the same authority.
-        if (keys.credentials() == null) {
-            adopt(null);
-            adopt(authority.secretText());
-        }
-        for (Peers.Peer peer : switching) {
-            Sponsor.told(() ->
-                    plain.apply(peer.address()).ask(Clusters.ADOPT, new Clusters.Keys(authority.secretText(), null)));
-            waiting.remove(peer.host());
-        }
-        Map<String, String> secured = peers.others(picture);
-        secured.keySet().removeAll(waiting.keySet());
-        awaitAll(peers, secured);
-        return new Clusters.Secured(
-                picture.hosts().keySet().stream()
-                        .filter(host -> !waiting.containsKey(host))
-                        .map(picture::hostName)
-                        .toList(),
-                waiting.keySet().stream().map(picture::hostName).toList());
+        return authority;
     }
 
-    /** Hosts of two authorities would never meet again. */
-    private void claim() {
-        String self = seat.identity().hostId();
-        seat.member()
-                .catalog()
-                .change("securing the cluster", picture -> {
-                    picture.find(Kind.SETTINGS, SWITCHED_BY)
-                            .filter(host ->
-                                    !host.equals(self) && picture.hosts().containsKey(host))
-                            .ifPresent(host -> {
-                                throw new ClusterException(
-                                        ErrorCode.CONFLICT,
-                                        "host " + picture.hostName(host)
-                                                + " has begun that: run 'stardust cluster secure' there");
-                            });
-                    return new Change<>(
-                            List.of(picture.unchanged(Kind.SETTINGS, SWITCHED_BY)),
-                            List.of(Kind.SETTINGS.put(SWITCHED_BY, self)),
-                            null);
-                })
-                .toCompletableFuture()
-                .join();
+    synchronized Clusters.Offer offer() {
+        if (envelope == null) {
+            envelope = new KeyEnvelope();
+        }
+        return new Clusters.Offer(envelope.offer());
     }
 
-    private void awaitAll(Peers peers, Map<String, String> hosts) throws InterruptedException {
-        long endNs = System.nanoTime() + PAUSE.toNanos();
-        while (seat.now().filter(Member::speaksTls).isEmpty()
-                || peers.answering(hosts).stream()
-                                .filter(peer -> peer.standing().member())
-                                .count()
-                        < hosts.size()) {
-            if (System.nanoTime() - endNs > 0) {
-                throw new ClusterException(
-                        ErrorCode.TIMEOUT,
-                        "not all nodes have their places again: see their logs, start those that are away, and secure the cluster once more");
+    /** What another node asks for. */
+    synchronized void step(Clusters.Step step) throws IOException {
+        TlsStage stage = TlsStage.of(step.stage())
+                .filter(TlsStage.PLAIN::isBefore)
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.USAGE, "the stage is accepts, speaks or requires, not '" + step.stage() + "'"));
+        advance(step.sealed() == null || keys.credentials() != null ? keys.authority() : opened(step.sealed()), stage);
+    }
+
+    private Authority opened(String sealed) {
+        String why = "it has made no offer since it started";
+        try {
+            if (envelope != null) {
+                return envelope.open(sealed);
             }
-            Thread.sleep(LOOK_MS);
+        } catch (IOException e) {
+            why = e.getMessage();
         }
+        throw new ClusterException(
+                ErrorCode.REFUSED,
+                "host " + settings.name() + " cannot open the cluster's key (" + why
+                        + "): run 'stardust cluster secure' again");
     }
 
-    /** Begins to speak TLS, and returns before its parts do; for null it only gets ready to be without a majority. */
+    /** What a version asks for that switches all hosts at once; for null it only gets ready to be without a majority. */
     void adopt(String authority) throws IOException {
         if (authority == null) {
-            seat.now()
-                    .filter(member -> !member.isCutOff())
-                    .ifPresent(member ->
-                            member.keepers().rest(PAUSE).toCompletableFuture().join());
-            return;
+            rest(PAUSE);
+        } else {
+            advance(Authority.parse(authority), TlsStage.REQUIRES);
         }
-        Authority next = Authority.parse(authority);
-        if (keys.credentials() != null && !keys.authority().certificate().equals(next.certificate())) {
+    }
+
+    /** Goes on to that stage, never back, and returns before its parts have. */
+    synchronized void advance(Authority authority, TlsStage stage) throws IOException {
+        if (keys.credentials() != null && !keys.authority().certificate().equals(authority.certificate())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "host " + settings.name() + " has another authority already");
         }
-        if (keys.credentials() == null) {
-            keys.adopt(next);
+        if (keys.stage().isBefore(stage)) {
+            keys.adopt(authority, stage);
+            envelope = null;
             Daemons.named("secure").newThread(this::renew).start();
         }
+    }
+
+    /** For so long from now on its VMs outlive its lease, and no other host starts them. */
+    void rest(Duration time) {
+        seat.now()
+                .filter(member -> !member.isCutOff())
+                .ifPresent(member ->
+                        member.keepers().rest(time).toCompletableFuture().join());
     }
 
     private void renew() {

@@ -15,8 +15,26 @@ public final class Clusters {
             Keys.class,
             "Gives a node that joins what members have; asked by that node itself, over TLS, without the API token.");
     public static final Operation<Void, Secured> SECURE = Operation.post(
-                    "/cluster/secure", Void.class, Secured.class, "Has all nodes speak TLS; their VMs run on.")
+                    "/cluster/secure",
+                    Void.class,
+                    Secured.class,
+                    "Has all nodes speak TLS, one after the other; their VMs run on.")
             .asJob();
+    public static final Operation<Void, Offer> OFFER = Operation.post(
+            "/cluster/secure/offer",
+            Void.class,
+            Offer.class,
+            "Tells a public key that the authority can be sealed to; asked by the node that secures the cluster.");
+    public static final Operation<Step, Named> STEP = Operation.post(
+            "/cluster/secure/step",
+            Step.class,
+            Named.class,
+            "Takes the node to a stage on the way to TLS; asked by the node that secures the cluster.");
+    public static final Operation<Void, Named> SETTLE = Operation.post(
+            "/cluster/secure/end",
+            Void.class,
+            Named.class,
+            "Has the node count on a majority again; asked by the node that has secured the cluster.");
     public static final Operation<Keys, Named> ADOPT = Operation.post(
             "/cluster/authority",
             Keys.class,
@@ -55,17 +73,40 @@ public final class Clusters {
      * Hosts by their names.
      *
      * @param waiting those that did not answer, and are out of the cluster until they are secured too
+     * @param news a line for each step that is done
      */
-    public record Secured(List<String> hosts, List<String> waiting) {}
+    public record Secured(List<String> hosts, List<String> waiting, List<String> news) {
+        /** As a version tells it that switches all hosts at once. */
+        public Secured(List<String> hosts, List<String> waiting) {
+            this(hosts, waiting, List.of());
+        }
+    }
+
+    /** A public key of X25519, in Base64. */
+    public record Offer(String key) {}
+
+    /**
+     * Where a node is to go on to.
+     *
+     * @param stage {@code accepts}, {@code speaks} or {@code requires}
+     * @param sealed the authority, sealed to the node's offer; missing for one that has it
+     */
+    public record Step(@Needed String stage, String sealed) {}
 
     /**
      * Of a node.
      *
      * @param generation of its registry: 0 of a cluster's first
      * @param member whether it has its place, and a majority
+     * @param tls {@code plain}, or the stage of its last {@link Step}; missing of a version that knows no steps
      */
     public record Standing(
-            String host, String cluster, long generation, long revision, boolean member, boolean removed) {}
+            String host, String cluster, long generation, long revision, boolean member, boolean removed, String tls) {
+        /** As such a version tells it. */
+        public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {
+            this(host, cluster, generation, revision, member, removed, null);
+        }
+    }
 
     /**
      * A registry, without chunks.

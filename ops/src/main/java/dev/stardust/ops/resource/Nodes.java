@@ -83,6 +83,13 @@ public final class Nodes {
     public record SingleCopies(long chunks, List<String> uncounted) {}
 
     /**
+     * A host on its way to TLS.
+     *
+     * @param stage {@code plain}, {@code accepts} or {@code speaks}
+     */
+    public record Switching(String host, String stage) {}
+
+    /**
      * A node.
      *
      * @param state {@code standby}, {@code starting} or {@code member}
@@ -156,6 +163,8 @@ public final class Nodes {
      * @param chunks on the node that is asked
      * @param storedBytes likewise
      * @param copying empty when all living hosts have given out their copies
+     * @param tls whether the node that is asked has an authority
+     * @param switching hosts that still take plain text, of a cluster that is half switched to TLS; else missing
      */
     public record Cluster(
             String uuid,
@@ -171,7 +180,41 @@ public final class Nodes {
             Integer replication,
             List<Copying> copying,
             Boolean tls,
-            SingleCopies singleCopies) {
+            SingleCopies singleCopies,
+            List<Switching> switching) {
+        /** As a version tells it that switches all hosts to TLS at once. */
+        public Cluster(
+                String uuid,
+                String leader,
+                long term,
+                int hosts,
+                int alive,
+                int vms,
+                int images,
+                long chunks,
+                long storedBytes,
+                Long ringEpoch,
+                Integer replication,
+                List<Copying> copying,
+                Boolean tls,
+                SingleCopies singleCopies) {
+            this(
+                    uuid,
+                    leader,
+                    term,
+                    hosts,
+                    alive,
+                    vms,
+                    images,
+                    chunks,
+                    storedBytes,
+                    ringEpoch,
+                    replication,
+                    copying,
+                    tls,
+                    singleCopies,
+                    null);
+        }
         /** As a version tells it that counts no copies. */
         public Cluster(
                 String uuid,

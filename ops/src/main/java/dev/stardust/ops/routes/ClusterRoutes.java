@@ -19,8 +19,10 @@ import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -95,8 +97,26 @@ final class ClusterRoutes {
                             .orElse(null),
                     member.speaksTls(),
                     ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
-                            .orElse(null));
+                            .orElse(null),
+                    switching(member, picture));
         });
+    }
+
+    /** Null unless the cluster is half switched. */
+    private static List<Nodes.Switching> switching(Member member, Picture picture) {
+        if (picture.find(Kind.SETTINGS, Kind.SECURED_BY).isEmpty()) {
+            return null;
+        }
+        // An older version tells no stage; if it lives beside a node that refuses plain text, it speaks none.
+        Set<String> secure = member.tlsStage().takesPlainText() ? Set.of() : picture.living();
+        List<Nodes.Switching> behind = picture.hosts().entrySet().stream()
+                .filter(host -> host.getValue().tls() != null || !secure.contains(host.getKey()))
+                .map(Map.Entry::getValue)
+                .filter(host -> host.tlsStage().takesPlainText())
+                .map(host -> new Nodes.Switching(host.name(), host.tlsStage().label()))
+                .sorted(Comparator.comparing(Nodes.Switching::host))
+                .toList();
+        return behind.isEmpty() ? null : behind;
     }
 
     /** Adds up what the hosts have told: no chunk is looked at. */

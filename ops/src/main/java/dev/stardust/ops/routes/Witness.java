@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
 final class Witness implements Routes.Around {
     /** Parts of something that was noted when it began, and what changes nothing. */
     private static final Pattern UNNOTED = Pattern.compile(
-            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/(authority|enrol)");
+            "/chunks|/bundles/check|/deployments/(validate|plan)|/plans|/uploads.*|.*/(console|input|output|diff)|.*/(sessions|copies)/\\{\\w+}|/cluster/(authority|enrol|secure/.*)");
 
     /** What names no chunk, and may go on for long. */
     private static final Pattern UNHELD =
@@ -33,7 +33,7 @@ final class Witness implements Routes.Around {
 
     /** What takes no majority. */
     private static final Pattern LOCAL = Pattern.compile(
-            "/cluster/(recover|rejoin|secure|authority|tokens|enrol)|/vms/\\{vm}/(stop|start|shut-down|power-button|balloon|signal|console|sessions|copies).*");
+            "/cluster/(recover|rejoin|secure.*|authority|tokens|enrol)|/vms/\\{vm}/(stop|start|shut-down|power-button|balloon|signal|console|sessions|copies).*");
 
     /** What only looks, but not without a majority. */
     private static final Pattern CURRENT = Pattern.compile("/rebalance|/nodes/\\{host}/drain");

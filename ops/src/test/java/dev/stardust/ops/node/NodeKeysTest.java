@@ -9,6 +9,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
@@ -103,5 +104,24 @@ class NodeKeysTest {
         assertEquals(own, TokenFile.loadOrCreate(settings.tokenFile()));
         assertNull(new NodeKeys(settings, own).credentials());
         assertFalse(Files.exists(settings.data().resolve(TokenFile.AUTHORITY)));
+    }
+
+    @Test
+    void aNodeThatIsHalfSwitchedStartsAtItsStageAndAdmitsNobody() throws IOException {
+        Settings settings = settings("member");
+        Authority authority = Authority.make("cluster", Instant.now());
+        new NodeKeys(settings, "").adopt(authority, TlsStage.SPEAKS);
+
+        NodeKeys keys = new NodeKeys(settings, "");
+        assertEquals(TlsStage.SPEAKS, keys.stage());
+        Securing securing = new Securing(settings, null, keys);
+        securing.step(new Clusters.Step("accepts", null));
+        assertEquals(TlsStage.SPEAKS, keys.stage());
+        assertEquals(
+                ErrorCode.REFUSED,
+                assertThrows(ClusterException.class, () -> securing.token(60)).code());
+
+        keys.adopt(authority, TlsStage.REQUIRES);
+        assertEquals(TlsStage.REQUIRES, new NodeKeys(settings, "").stage());
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
 
@@ -17,6 +18,7 @@ import java.util.List;
  * @param speaks the {@link WireVersion} of its node; of an older version, the first
  * @param savesVms whether its node knows that saved memory is of use once; missing of an older version
  * @param level what else its node knows, see {@link #LEVEL}; missing of an older version
+ * @param tls the label of its node's {@link TlsStage}; missing of an older version
  */
 public record HostEntry(
         String name,
@@ -27,13 +29,28 @@ public record HostEntry(
         boolean linuxOnKvm,
         int speaks,
         boolean savesVms,
-        int level) {
+        int level,
+        String tls) {
     /** Of nodes that know rules, fences, events and collections. */
     public static final int LEVEL = 1;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
         speaks = Math.max(speaks, WireVersion.FIRST);
+    }
+
+    /** One that tells nothing of TLS. */
+    public HostEntry(
+            String name,
+            HostAddress address,
+            int memoryMib,
+            int cpus,
+            List<Hypervisor> hypervisors,
+            boolean linuxOnKvm,
+            int speaks,
+            boolean savesVms,
+            int level) {
+        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, null);
     }
 
     /** One from before levels. */
@@ -59,6 +76,11 @@ public record HostEntry(
             boolean linuxOnKvm,
             int speaks) {
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, false);
+    }
+
+    /** How far its node was when it last took its place. */
+    public TlsStage tlsStage() {
+        return TlsStage.of(tls).orElse(TlsStage.PLAIN);
     }
 
     /** What runs that VM there. */

@@ -87,6 +87,9 @@ public final class Kind<T> {
     /** The setting that names the kernel of images which name none. */
     public static final String DEFAULT_KERNEL = "default-kernel";
 
+    /** The setting with the id of the host that has made the authority of a cluster in plain text. */
+    public static final String SECURED_BY = "secured-by";
+
     private static final List<Kind<?>> ALL = List.of(
             HOSTS,
             ALIVE,

@@ -6,12 +6,12 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** Prints what a rolling update does, each line once, from the states of its job. */
-final class UpdateNews implements Consumer<JsonNode> {
+/** Prints what a rolling update or another long job does, each line once, from its states. */
+final class JobNews implements Consumer<JsonNode> {
     private final PrintWriter err;
     private final Set<String> printed = new HashSet<>();
 
-    UpdateNews(PrintWriter err) {
+    JobNews(PrintWriter err) {
         this.err = err;
     }
 

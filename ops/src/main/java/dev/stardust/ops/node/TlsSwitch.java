@@ -1,0 +1,279 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.KeyEnvelope;
+import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.node.SwitchOrder.Move;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * Takes a cluster from plain text to TLS, one host at a time, in the {@link SwitchOrder}. Each host keeps its own stage and this keeps
+ * nothing, so any run goes on where another has ended. Calls block.
+ */
+final class TlsSwitch {
+    private static final long LOOK_MS = 200;
+    private static final Duration ACTORS_WITHIN = Duration.ofSeconds(1);
+
+    private final Seat seat;
+    private final NodeKeys keys;
+    private final Securing securing;
+    private final Recoveries recoveries;
+    private final Peers peers;
+
+    /** Ids of the other hosts that this run takes along: those that answered at its start, or have lived since. */
+    private final Set<String> taken = new HashSet<>();
+
+    /** The last that this node had: it has none while it takes a step itself. */
+    private Picture picture;
+
+    TlsSwitch(Seat seat, NodeKeys keys, Securing securing, Recoveries recoveries) {
+        this.seat = seat;
+        this.keys = keys;
+        this.securing = securing;
+        this.recoveries = recoveries;
+        peers = new Peers(seat, keys);
+    }
+
+    /** All hosts that answer; for the others it is run again. One that is asked for meanwhile waits for this one. */
+    synchronized Clusters.Secured run(Consumer<Clusters.Secured> progress) throws IOException, InterruptedException {
+        picture = keys.credentials() == null || seat.state().revision() == 0
+                ? seat.member().catalog().current().toCompletableFuture().join()
+                : Picture.of(seat.state());
+        picture.requireUpgraded();
+        if (keys.credentials() == null) {
+            requireNotBegun(picture);
+        }
+        taken.clear();
+        answering(peers.others(picture)).forEach(peer -> taken.add(peer.host()));
+        List<String> news = new ArrayList<>();
+        List<Peers.Peer> hosts = awaitReady();
+        for (Optional<Move> next = next(hosts); next.isPresent(); next = next(hosts)) {
+            Move move = next.get();
+            // With two voters, or one of three away, a restart takes the majority with it.
+            tellMembers(
+                    hosts,
+                    () -> securing.rest(Securing.PAUSE),
+                    api -> api.ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
+            take(
+                    hosts.stream()
+                            .filter(host -> host.host().equals(move.host()))
+                            .findFirst()
+                            .orElseThrow(),
+                    move.to());
+            hosts = awaitReady();
+            news.add(picture.hostName(move.host()) + " " + move.to().text());
+            progress.accept(new Clusters.Secured(List.of(), List.of(), List.copyOf(news)));
+        }
+        if (!news.isEmpty()) {
+            tellMembers(hosts, () -> securing.rest(Duration.ZERO), api -> api.ask(Clusters.SETTLE, null));
+        }
+        return new Clusters.Secured(
+                names(hosts.stream().map(Peers.Peer::host)),
+                names(peers.others(picture).keySet().stream().filter(host -> !taken.contains(host))),
+                news);
+    }
+
+    /** This node first while it has no authority, so that a second run finds the one that others have got; then by their names. */
+    private Optional<Move> next(List<Peers.Peer> hosts) {
+        Map<String, TlsStage> stages = new LinkedHashMap<>();
+        hosts.stream()
+                .sorted(Comparator.comparing(
+                        host -> keys.credentials() == null && isSelf(host) ? "" : picture.hostName(host.host())))
+                .forEach(host -> stages.put(host.host(), stageOf(host)));
+        return SwitchOrder.next(stages);
+    }
+
+    private void take(Peers.Peer host, TlsStage to) throws IOException {
+        if (keys.credentials() == null) {
+            claim();
+            securing.advance(Authority.make(seat.identity().cluster(), Instant.now()), to);
+        } else if (isSelf(host)) {
+            securing.advance(keys.authority(), to);
+        } else {
+            String sealed = stageOf(host) == TlsStage.PLAIN
+                    ? KeyEnvelope.seal(
+                            keys.authority(),
+                            ask(host, api -> api.ask(Clusters.OFFER, null)).key())
+                    : null;
+            ask(host, api -> api.ask(Clusters.STEP, new Clusters.Step(to.label(), sealed)));
+        }
+    }
+
+    private void claim() {
+        seat.member()
+                .catalog()
+                .change("securing the cluster", now -> {
+                    requireNotBegun(now);
+                    return new Change<>(
+                            List.of(now.unchanged(Kind.SETTINGS, Kind.SECURED_BY)),
+                            List.of(Kind.SETTINGS.put(
+                                    Kind.SECURED_BY, seat.identity().hostId())),
+                            null);
+                })
+                .toCompletableFuture()
+                .join();
+    }
+
+    /** Hosts of two authorities would never meet again. */
+    private void requireNotBegun(Picture now) {
+        Stream.concat(
+                        now.hosts().keySet().stream()
+                                .filter(host -> now.hosts().get(host).tlsStage() != TlsStage.PLAIN),
+                        now.find(Kind.SETTINGS, Kind.SECURED_BY).filter(now.hosts()::containsKey).stream())
+                .filter(host -> !host.equals(seat.identity().hostId()))
+                .min(Comparator.comparing(host -> !now.living().contains(host)))
+                .ifPresent(host -> {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "host " + now.hostName(host) + " has begun that: run 'stardust cluster secure' there");
+                });
+    }
+
+    /** All that are taken along, and this one, once each has its place; or at once while one is out anyway, whom the majority may need. */
+    private List<Peers.Peer> awaitReady() throws InterruptedException {
+        long endNs = System.nanoTime() + Securing.PAUSE.toNanos();
+        while (true) {
+            seat.now().ifPresent(member -> picture = member.catalog().now());
+            Map<String, String> others = peers.others(picture);
+            if (recoveries.standing("").member()) {
+                taken.addAll(picture.living());
+            }
+            taken.retainAll(others.keySet());
+            others.keySet().retainAll(taken);
+            List<Peers.Peer> hosts = new ArrayList<>(answering(others));
+            hosts.forEach(host -> others.remove(host.host()));
+            hosts.add(new Peers.Peer(seat.identity().hostId(), "", recoveries.standing("")));
+            if (next(hosts).filter(Move::late).isPresent()) {
+                return hosts;
+            }
+            List<String> unwell = others.isEmpty() ? unwell(hosts) : List.copyOf(others.keySet());
+            if (unwell.isEmpty()) {
+                return hosts;
+            }
+            if (System.nanoTime() - endNs > 0) {
+                throw new ClusterException(
+                        ErrorCode.TIMEOUT,
+                        "no further host is switched, since these do not answer or have no place in the cluster: "
+                                + String.join(", ", names(unwell.stream()))
+                                + "; see their logs, start those that are away, and run 'stardust cluster secure' again");
+            }
+            Thread.sleep(LOOK_MS);
+        }
+    }
+
+    /** A member has written to the registry at its stage; whether its actors are heard is tried. */
+    private List<String> unwell(List<Peers.Peer> hosts) {
+        List<String> out = hosts.stream()
+                .filter(host -> !host.standing().member())
+                .map(Peers.Peer::host)
+                .toList();
+        return out.isEmpty()
+                ? hosts.stream()
+                        .map(Peers.Peer::host)
+                        .filter(host -> !actorsAnswer(host))
+                        .toList()
+                : out;
+    }
+
+    private boolean actorsAnswer(String host) {
+        return seat.now()
+                .filter(member -> member.hosts()
+                        .<EventDesk.Read, EventDesk.Page>ask(
+                                host,
+                                EventDesk.NAME,
+                                ACTORS_WITHIN,
+                                "trying its actors",
+                                told -> new EventDesk.Read(-1, "", told))
+                        .handle((page, failure) -> failure == null)
+                        .toCompletableFuture()
+                        .join())
+                .isPresent();
+    }
+
+    /** By TLS where that is taken. The token goes out in plain text only to hosts that have spoken nothing else. */
+    private List<Peers.Peer> answering(Map<String, String> hosts) {
+        List<Peers.Peer> found = new ArrayList<>();
+        Map<String, String> plain = new TreeMap<>(hosts);
+        if (keys.credentials() != null) {
+            found.addAll(peers.answering(hosts, address -> client(address, true)));
+            found.forEach(peer -> plain.remove(peer.host()));
+            boolean wasPlain = picture.find(Kind.SETTINGS, Kind.SECURED_BY).isPresent();
+            plain.keySet()
+                    .removeIf(host -> !wasPlain || picture.hosts().get(host).tlsStage() != TlsStage.PLAIN);
+        }
+        for (Peers.Peer peer : peers.answering(plain, address -> client(address, false))) {
+            if (peer.standing().tls() == null) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "host " + picture.hostName(peer.host())
+                                + " runs an older Stardust, which cannot do that: upgrade it first");
+            }
+            // One that says more, and has not shown a certificate, is asked by TLS the next time.
+            if (stageOf(peer) == TlsStage.PLAIN) {
+                found.add(peer);
+            }
+        }
+        return found;
+    }
+
+    private void tellMembers(List<Peers.Peer> hosts, Runnable here, Function<ApiClient, ?> there) {
+        for (Peers.Peer host : hosts) {
+            if (isSelf(host)) {
+                here.run();
+            } else if (host.standing().member()) {
+                ask(host, there);
+            }
+        }
+    }
+
+    private <T> T ask(Peers.Peer host, Function<ApiClient, T> question) {
+        try {
+            return question.apply(client(host.address(), stageOf(host) != TlsStage.PLAIN));
+        } catch (CliException e) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the switch stops at host " + picture.hostName(host.host())
+                            + ", and 'stardust cluster secure' goes on from there: " + e.getMessage());
+        }
+    }
+
+    private ApiClient client(String address, boolean tls) {
+        return new ApiClient(address, keys.token(), tls ? keys.tls().orElseThrow() : null);
+    }
+
+    /** A version that tells none, and has answered by TLS, knows no stage but the last. */
+    private static TlsStage stageOf(Peers.Peer host) {
+        return TlsStage.of(host.standing().tls()).orElse(TlsStage.REQUIRES);
+    }
+
+    private boolean isSelf(Peers.Peer host) {
+        return host.host().equals(seat.identity().hostId());
+    }
+
+    private List<String> names(Stream<String> hosts) {
+        return hosts.map(picture::hostName).sorted().toList();
+    }
+}
