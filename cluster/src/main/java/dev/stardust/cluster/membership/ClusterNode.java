@@ -12,6 +12,8 @@ import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.BootstrapSetup;
+import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -31,6 +33,9 @@ public final class ClusterNode<T> implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterNode.class);
     private static final long RETRY_MS = 1_000;
     private static final long STOP_S = 30;
+
+    /** Artery waits a second for its last messages to arrive. */
+    private static final long LAST_PHASE_S = 4;
 
     private final HostAddress self;
     private final Supplier<List<Address>> seedNodes;
@@ -114,8 +119,29 @@ public final class ClusterNode<T> implements AutoCloseable {
         }
         system = ActorSystem.create(guardian.get(), HostAddress.SYSTEM, setup);
         starts++;
+        endForSure((ExtendedActorSystem) Adapter.toClassic(system));
         followSeeds(system, seeds);
         var unused = system.getWhenTerminated().whenComplete((done, error) -> ended());
+    }
+
+    /**
+     * Artery of Pekko 1.7 waits without a limit for its streams to end, and one of TLS may never. The system would keep its port, so that
+     * none could follow it in this process.
+     */
+    private static void endForSure(ExtendedActorSystem ending) {
+        CoordinatedShutdown.get(ending)
+                .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "end-for-sure", () -> {
+                    CompletableFuture.delayedExecutor(LAST_PHASE_S, TimeUnit.SECONDS)
+                            .execute(() -> {
+                                if (!ending.whenTerminated().isCompleted()) {
+                                    LOG.warn(
+                                            "the actor system has not ended within {} s: its connections are cut",
+                                            LAST_PHASE_S);
+                                    ending.stop(ending.systemGuardian());
+                                }
+                            });
+                    return CompletableFuture.completedFuture(Done.done());
+                });
     }
 
     /**

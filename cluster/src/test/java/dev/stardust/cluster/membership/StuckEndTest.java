@@ -1,0 +1,37 @@
+package dev.stardust.cluster.membership;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.registry.FakeRegistry;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import org.apache.pekko.actor.ExtendedActorSystem;
+import org.apache.pekko.actor.Props;
+import org.apache.pekko.actor.SystemGuardian;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(120)
+class StuckEndTest {
+    @Test
+    void aSystemWhoseTransportNeverEndsGivesItsPortToTheNext() throws Exception {
+        FakeRegistry registry = new FakeRegistry();
+        int port;
+        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            port = free.getLocalPort();
+        }
+        TalkingNode.enter(registry, "a", port);
+        ExtendedActorSystem stuck;
+        try (ClusterNode<Void> node = TalkingNode.start(registry, "a", port, answer -> {})) {
+            stuck = (ExtendedActorSystem) node.classicSystem();
+            // As Artery does: the system's actors stay until this one says that it is done.
+            stuck.systemGuardian()
+                    .tell(
+                            SystemGuardian.RegisterTerminationHook$.MODULE$,
+                            stuck.systemActorOf(Props.empty(), "never-done"));
+        }
+
+        assertTrue(stuck.whenTerminated().isCompleted());
+        TalkingNode.start(registry, "a", port, answer -> {}).close();
+    }
+}
