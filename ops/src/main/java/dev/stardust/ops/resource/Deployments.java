@@ -64,7 +64,7 @@ public final class Deployments {
      * @param total of so many
      * @param vms how they are in the end
      * @param id of one that is kept
-     * @param news the last things that a rolling update has done, while it goes on
+     * @param news the last things that a rolling update has done
      */
     public record Plan(
             String deployment,

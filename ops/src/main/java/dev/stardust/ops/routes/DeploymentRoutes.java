@@ -38,6 +38,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -248,31 +249,36 @@ final class DeploymentRoutes {
                     Plan accepted = describe(
                             wanted.picture(), deployment, decision.decided().changes());
                     job.partial(accepted);
-                    return leader.follow(
-                                    decision,
-                                    progress -> job.partial(new Plan(
-                                            deployment,
-                                            accepted.changes(),
-                                            progress.done(),
-                                            progress.total(),
-                                            null,
-                                            null,
-                                            progress.message().isEmpty()
-                                                    ? null
-                                                    : progress.message().lines().toList())))
+                    AtomicReference<List<String>> news = new AtomicReference<>();
+                    return leader.follow(decision, progress -> {
+                                news.set(
+                                        progress.message().isEmpty()
+                                                ? null
+                                                : progress.message().lines().toList());
+                                job.partial(new Plan(
+                                        deployment,
+                                        accepted.changes(),
+                                        progress.done(),
+                                        progress.total(),
+                                        null,
+                                        null,
+                                        news.get()));
+                            })
                             .thenCompose(done -> vms.list())
-                            .thenApply(all -> withVms(accepted, all));
+                            .thenApply(all -> withVms(accepted, all, news.get()));
                 });
     }
 
-    /** What became of the VMs of the file. */
-    private static Plan withVms(Plan accepted, Vms.Vm[] all) {
+    /** What became of the VMs of the file; with the last news, which no earlier state of the job had. */
+    private static Plan withVms(Plan accepted, Vms.Vm[] all, List<String> news) {
         Set<String> names = accepted.changes().stream().map(Change::vm).collect(Collectors.toSet());
         return new Plan(
                 accepted.deployment(),
                 accepted.changes(),
                 null,
                 null,
-                Stream.of(all).filter(vm -> names.contains(vm.name())).toList());
+                Stream.of(all).filter(vm -> names.contains(vm.name())).toList(),
+                null,
+                news);
     }
 }

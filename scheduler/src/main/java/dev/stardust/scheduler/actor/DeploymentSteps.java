@@ -64,9 +64,14 @@ final class DeploymentSteps {
     private final List<DeploymentPlan.Step> changed = new ArrayList<>();
     private final Deque<String> news = new ArrayDeque<>();
     private final Update update;
+
+    /** VMs that stay as they are have no line, so they are not counted in those of the others. */
+    private final long toGetWell;
+
     private Phase phase = Phase.STARTING;
     private String kept = "";
     private int done;
+    private int well;
     private boolean wentBack;
 
     DeploymentSteps(List<DeploymentPlan.Step> steps) {
@@ -77,6 +82,10 @@ final class DeploymentSteps {
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
         this.steps = List.copyOf(steps);
         this.update = update;
+        toGetWell = steps.stream()
+                .map(step -> step.change().kind())
+                .filter(kind -> kind == VmChange.Kind.NEW || kind == VmChange.Kind.RESTART)
+                .count();
     }
 
     /** The first orders. */
@@ -182,7 +191,8 @@ final class DeploymentSteps {
             note(vm + " is back");
         } else if (order.verb() == Verb.START
                 || (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART)) {
-            note(vm + " is well (" + done + " of " + total() + ")");
+            well++;
+            note(vm + " is well (" + well + " of " + toGetWell + ")");
         }
     }
 

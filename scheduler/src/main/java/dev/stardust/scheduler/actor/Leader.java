@@ -99,10 +99,10 @@ public final class Leader {
                     if (progress.ended() && progress.code() != null) {
                         throw new ClusterException(progress.code(), progress.message());
                     }
+                    listener.accept(progress);
                     if (progress.ended()) {
                         return CompletableFuture.<Void>completedFuture(null);
                     }
-                    listener.accept(progress);
                     return due.thenCompose(now -> follow(decision, listener, 0));
                 })
                 .thenCompose(stage -> stage);

@@ -95,14 +95,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             return soFar(done, total, "");
         }
 
-        /** Until it has ended, its message is what was done last, a line each. */
+        /** Unless it has failed, its message is what was done last, a line each. */
         static Progress soFar(int done, int total, String news) {
             return new Progress(true, false, done, total, null, news);
         }
 
         private Progress ended(Throwable failure) {
             return failure == null
-                    ? new Progress(true, true, done, total, null, "")
+                    ? new Progress(true, true, done, total, null, message)
                     : new Progress(true, true, done, total, Scheduler.code(failure), Causes.text(failure));
         }
     }

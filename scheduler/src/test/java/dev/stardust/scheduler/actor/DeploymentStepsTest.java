@@ -135,7 +135,7 @@ final class DeploymentStepsTest {
         assertEquals(
                 List.of(
                         "a is being changed",
-                        "a is well (1 of 4)",
+                        "a is well (1 of 3)",
                         "b is being changed",
                         "b failed: it has ended",
                         "a goes back",
