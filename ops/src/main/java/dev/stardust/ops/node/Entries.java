@@ -39,6 +39,9 @@ record Entries(Map<String, String> values, long revision) {
 
     private static final int PART_OPS = 1_000;
 
+    /** How long VMs of dead hosts wait for a host that was to join, and does not. */
+    private static final long GATHER_MS = 30_000;
+
     static Entries of(RegistryState state) {
         Map<String, String> values = new TreeMap<>();
         state.under("").stream()
@@ -107,7 +110,11 @@ record Entries(Map<String, String> values, long revision) {
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
-        return parts(next);
+        List<List<Op>> parts = parts(next);
+        parts.add(List.of(
+                new Op.LeaseRenew(Kind.GATHERING, GATHER_MS),
+                new Op.Put(Kind.SETTINGS.key(Kind.GATHERING), Kind.SETTINGS.write("hosts"), Kind.GATHERING)));
+        return parts;
     }
 
     private static List<List<Op>> parts(Map<String, String> all) {

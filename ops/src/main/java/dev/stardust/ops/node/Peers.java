@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** The other nodes of a cluster by HTTP, which works also where registry and actors do not. Calls block. */
 record Peers(Seat seat, NodeKeys keys) {
@@ -38,13 +39,11 @@ record Peers(Seat seat, NodeKeys keys) {
     List<Peer> answering(Map<String, String> hosts, Function<String, ApiClient> clients) {
         Identity self = seat.identity();
         List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
-                .map(host -> CompletableFuture.supplyAsync(
-                                () -> new Peer(
-                                        host.getKey(),
-                                        host.getValue(),
-                                        clients.apply(host.getValue())
-                                                .askWith("host=" + self.hostId(), Clusters.STANDING, null)),
-                                task -> Daemons.named("peer").newThread(task).start())
+                .map(host -> meanwhile(() -> new Peer(
+                                host.getKey(),
+                                host.getValue(),
+                                clients.apply(host.getValue())
+                                        .askWith("host=" + self.hostId(), Clusters.STANDING, null)))
                         .completeOnTimeout(null, ANSWER_S, TimeUnit.SECONDS)
                         .exceptionally(silent -> null))
                 .toList();
@@ -54,5 +53,11 @@ record Peers(Seat seat, NodeKeys keys) {
                         && peer.host().equals(peer.standing().host())
                         && self.cluster().equals(peer.standing().cluster()))
                 .toList();
+    }
+
+    /** Asks on a thread of its own, so that one who is slow holds up no other. */
+    static <T> CompletableFuture<T> meanwhile(Supplier<T> question) {
+        return CompletableFuture.supplyAsync(
+                question, task -> Daemons.named("peer").newThread(task).start());
     }
 }

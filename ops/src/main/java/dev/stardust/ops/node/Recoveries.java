@@ -248,8 +248,12 @@ final class Recoveries implements AutoCloseable {
                 .toCompletableFuture()
                 .join());
         Nodes.Join here = new Nodes.Join(settings.bind() + ":" + settings.portBase());
-        living.forEach(peer -> keys.client(peer.address()).ask(Clusters.REJOIN, here));
-        seat.found(next, entries);
+        // All at once: without a majority each waits in vain for 13 s to take its leave.
+        List<CompletableFuture<?>> aside = living.stream()
+                .<CompletableFuture<?>>map(peer ->
+                        Peers.meanwhile(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
+                .toList();
+        seat.found(next, entries, () -> aside.forEach(CompletableFuture::join));
         seat.member().keepers().events().add("cluster", "", "the registry was made anew on this host");
     }
 

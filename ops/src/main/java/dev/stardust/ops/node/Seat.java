@@ -150,8 +150,14 @@ final class Seat implements AutoCloseable {
     }
 
     /** Makes a registry of itself alone, with these entries, and takes its place in that. */
-    synchronized void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
-        replace(next, RaftSettings::first, fresh -> {
+    void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
+        found(next, entries, () -> {});
+    }
+
+    /** @param others waits until other nodes have ended their parts; it is run once this one has */
+    synchronized void found(Identity next, List<List<Op>> entries, Runnable others)
+            throws IOException, InterruptedException {
+        replace(next, RaftSettings::first, others, fresh -> {
             for (List<Op> part : entries) {
                 fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part))
                         .toCompletableFuture()
@@ -162,7 +168,7 @@ final class Seat implements AutoCloseable {
 
     /** Takes a place in the registry of a member. */
     synchronized void join(Identity next, Sponsor sponsor) throws IOException, InterruptedException {
-        replace(next, RaftSettings::joining, fresh -> {
+        replace(next, RaftSettings::joining, () -> {}, fresh -> {
             sponsor.admit(
                     new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
@@ -194,10 +200,12 @@ final class Seat implements AutoCloseable {
     }
 
     /** The registry of before stays on the disk, and is the node's until the new one has it. */
-    private void replace(Identity next, Beginning how, Entering entering) throws IOException, InterruptedException {
+    private void replace(Identity next, Beginning how, Runnable between, Entering entering)
+            throws IOException, InterruptedException {
         keys.requireSafe();
         vacate();
         try {
+            between.run();
             entering.into(open(next, how, false));
             next.save(settings.data());
         } catch (IOException | RuntimeException | InterruptedException e) {

@@ -1,15 +1,24 @@
 package dev.stardust.ops.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -40,5 +49,26 @@ class EntriesTest {
         assertEquals(
                 Map.of("images/a", "old", "vms/web", "new", "replicas/db", "new"),
                 read(VERSION_1).withVmsOf(living).values());
+    }
+
+    @Test
+    void aNewRegistryGathersUntilItsHostsAreThereOrItsLeaseEnds() {
+        List<List<Op>> parts = new Entries(Map.of(), 1).forNewRegistry(Set.of("a", "b"), false);
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : parts) {
+            state = after(state, part);
+        }
+        state = after(state, List.of(Kind.ALIVE.put("a", "boot")));
+
+        assertTrue(Picture.of(state).isGathering());
+        assertFalse(
+                Picture.of(after(state, List.of(Kind.ALIVE.put("b", "boot")))).isGathering());
+        assertFalse(Picture.of(after(state, List.of(new Op.LeaseEnd(Kind.GATHERING, "not renewed"))))
+                .isGathering());
+    }
+
+    private static RegistryState after(RegistryState state, List<Op> ops) {
+        return state.apply(1, state.index() + 1, new Txn("txn-" + state.index(), List.of(), ops))
+                .state();
     }
 }

@@ -15,6 +15,7 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
     /** Whether there is any to give. */
     static boolean isDue(Picture picture) {
         return picture.living().size() < picture.hosts().size()
+                && !picture.isGathering()
                 && FailoverPlan.of(picture, Instant.now()).stream()
                         .anyMatch(step -> !step.to().isEmpty());
     }

@@ -90,6 +90,9 @@ public final class Kind<T> {
     /** The setting with the id of the host that has made the authority of a cluster in plain text. */
     public static final String SECURED_BY = "secured-by";
 
+    /** The setting that lives for as long as a new registry waits for the hosts that it was made for. */
+    public static final String GATHERING = "gathering";
+
     private static final List<Kind<?>> ALL = List.of(
             HOSTS,
             ALIVE,

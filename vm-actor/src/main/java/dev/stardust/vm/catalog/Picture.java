@@ -188,6 +188,13 @@ public final class Picture {
         return placement;
     }
 
+    /** Whether a registry that was just made anew still waits for hosts: what is placed now would all go to the first. */
+    public boolean isGathering() {
+        return find(Kind.SETTINGS, Kind.GATHERING).isPresent()
+                && all(Kind.RECLAIMS).entrySet().stream()
+                        .anyMatch(host -> host.getValue().isEmpty() && !living().contains(host.getKey()));
+    }
+
     /** The name of a host whose node would start VMs again from memory that their disks have outlived; empty if there is none. */
     public Optional<String> keepsMemory() {
         return living().stream()
