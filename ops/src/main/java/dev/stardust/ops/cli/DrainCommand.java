@@ -56,12 +56,23 @@ final class DrainCommand extends AskCommand<Drain> {
                         "VMs that cannot move still run on " + host + ": stop them, or give a --deadline");
             }
             LockSupport.parkNanos(LOOK_NS);
+            Drain before = drain;
             drain = client.ask(Nodes.DRAINING, null, host);
+            goneUnseen(before, drain).forEach(vm -> System.err.println(Printable.of(vm + " has left")));
         }
         if (watch) {
             requireNoneLost(client, were);
         }
         return drain;
+    }
+
+    /** Those that have moved between two looks, as small VMs do. */
+    static List<String> goneUnseen(Drain before, Drain now) {
+        Set<String> there = now.vms().stream().map(Leaving::name).collect(Collectors.toSet());
+        return before.vms().stream()
+                .filter(vm -> !vm.state().equals("moving") && !there.contains(vm.name()))
+                .map(Leaving::name)
+                .toList();
     }
 
     private static void requireNoneLost(ApiClient client, List<String> moved) {
