@@ -17,6 +17,7 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.TokenFile;
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.URI;
@@ -198,7 +199,7 @@ class SecureClusterTest {
                                 instanceof SocketTimeoutException,
                         "port " + port + " waits for what a stranger says");
             }
-            try (Socket plain = new Socket("127.0.0.1", port)) {
+            try (Socket plain = new Socket(InetAddress.getLoopbackAddress(), port)) {
                 plain.setSoTimeout(20_000);
                 plain.getOutputStream().write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 int answer = plain.getInputStream().read();
