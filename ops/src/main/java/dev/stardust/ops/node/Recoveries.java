@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
@@ -117,16 +118,17 @@ final class Recoveries implements AutoCloseable {
     Clusters.Standing standing(String asker) {
         RegistryState state = seat.state();
         Identity self = seat.identity();
+        TlsStage stage = keys.stage();
         return new Clusters.Standing(
                 self.hostId(),
                 self.cluster(),
                 self.generation(),
                 state.revision(),
                 seat.now()
-                        .filter(member -> !member.isCutOff()
-                                && member.speaksTls() == keys.tls().isPresent())
+                        .filter(member -> !member.isCutOff() && member.tlsStage() == stage)
                         .isPresent(),
-                state.get(Kind.REMOVED.key(asker)).isPresent());
+                state.get(Kind.REMOVED.key(asker)).isPresent(),
+                stage.label());
     }
 
     Clusters.Backup backup() {
@@ -246,8 +248,12 @@ final class Recoveries implements AutoCloseable {
                 .toCompletableFuture()
                 .join());
         Nodes.Join here = new Nodes.Join(settings.bind() + ":" + settings.portBase());
-        living.forEach(peer -> keys.client(peer.address()).ask(Clusters.REJOIN, here));
-        seat.found(next, entries);
+        // All at once: without a majority each waits in vain for 13 s to take its leave.
+        List<CompletableFuture<?>> aside = living.stream()
+                .<CompletableFuture<?>>map(peer ->
+                        Peers.meanwhile(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
+                .toList();
+        seat.found(next, entries, () -> aside.forEach(CompletableFuture::join));
         seat.member().keepers().events().add("cluster", "", "the registry was made anew on this host");
     }
 

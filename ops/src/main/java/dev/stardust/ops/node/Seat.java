@@ -10,6 +10,7 @@ import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -44,6 +45,9 @@ final class Seat implements AutoCloseable {
     private volatile CompletableFuture<Void> seated = new CompletableFuture<>();
     private volatile boolean waits;
     private volatile boolean closed;
+
+    /** Those that the registry was opened with: the node's may be of the next stage by the time that the other parts start. */
+    private Credentials credentials;
 
     Seat(Settings settings, NodeKeys keys, Identity identity, WorkerLauncher launcher) {
         this.settings = settings;
@@ -146,8 +150,14 @@ final class Seat implements AutoCloseable {
     }
 
     /** Makes a registry of itself alone, with these entries, and takes its place in that. */
-    synchronized void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
-        replace(next, RaftSettings::first, fresh -> {
+    void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
+        found(next, entries, () -> {});
+    }
+
+    /** @param others waits until other nodes have ended their parts; it is run once this one has */
+    synchronized void found(Identity next, List<List<Op>> entries, Runnable others)
+            throws IOException, InterruptedException {
+        replace(next, RaftSettings::first, others, fresh -> {
             for (List<Op> part : entries) {
                 fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part))
                         .toCompletableFuture()
@@ -158,7 +168,7 @@ final class Seat implements AutoCloseable {
 
     /** Takes a place in the registry of a member. */
     synchronized void join(Identity next, Sponsor sponsor) throws IOException, InterruptedException {
-        replace(next, RaftSettings::joining, fresh -> {
+        replace(next, RaftSettings::joining, () -> {}, fresh -> {
             sponsor.admit(
                     new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
@@ -190,10 +200,12 @@ final class Seat implements AutoCloseable {
     }
 
     /** The registry of before stays on the disk, and is the node's until the new one has it. */
-    private void replace(Identity next, Beginning how, Entering entering) throws IOException, InterruptedException {
+    private void replace(Identity next, Beginning how, Runnable between, Entering entering)
+            throws IOException, InterruptedException {
         keys.requireSafe();
         vacate();
         try {
+            between.run();
             entering.into(open(next, how, false));
             next.save(settings.data());
         } catch (IOException | RuntimeException | InterruptedException e) {
@@ -217,13 +229,14 @@ final class Seat implements AutoCloseable {
             throw new IOException("the node ends");
         }
         RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
-        registry = RaftRegistry.start(existing ? raft.existing() : raft, keys.credentials());
+        credentials = keys.credentials();
+        registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials);
         return registry;
     }
 
     private void become(RaftRegistry open) throws IOException, InterruptedException {
         try {
-            member = Member.start(settings, identity, open, launcher, WorkerMain.class, keys.credentials());
+            member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials);
         } finally {
             registry = member == null ? null : open; // One that fails has closed it.
         }

@@ -83,6 +83,13 @@ public final class Nodes {
     public record SingleCopies(long chunks, List<String> uncounted) {}
 
     /**
+     * A host on its way to TLS.
+     *
+     * @param stage {@code plain}, {@code accepts} or {@code speaks}
+     */
+    public record Switching(String host, String stage) {}
+
+    /**
      * A node.
      *
      * @param state {@code standby}, {@code starting} or {@code member}
@@ -157,6 +164,8 @@ public final class Nodes {
      * @param storedBytes likewise
      * @param copying empty when all living hosts have given out their copies
      * @param full names of the hosts whose disk is full
+     * @param tls whether the node that is asked has an authority
+     * @param switching hosts that still take plain text, of a cluster that is half switched to TLS; else missing
      */
     public record Cluster(
             String uuid,
@@ -173,8 +182,9 @@ public final class Nodes {
             List<Copying> copying,
             Boolean tls,
             SingleCopies singleCopies,
-            List<String> full) {
-        /** As a version tells it that knows of no full disks. */
+            List<String> full,
+            List<Switching> switching) {
+        /** As a version tells it that knows of no full disks, and switches all hosts to TLS at once. */
         public Cluster(
                 String uuid,
                 String leader,
@@ -205,6 +215,7 @@ public final class Nodes {
                     copying,
                     tls,
                     singleCopies,
+                    null,
                     null);
         }
         /** As a version tells it that counts no copies. */

@@ -133,7 +133,8 @@ final class DeploymentPlanTest {
                 2,
                 true,
                 1,
-                Map.of(Hypervisor.KVM, List.of("x86-64-v3")));
+                Map.of(Hypervisor.KVM, List.of("x86-64-v3")),
+                null);
         RegistryState state = with(Kind.HOSTS.put("old", old), Kind.ALIVE.put("old", "boot"));
         Picture picture = picture(state, "new");
         assertEquals(

@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +21,7 @@ import java.util.Optional;
  * @param savesVms whether its node knows that saved memory is of use once; missing of an older version
  * @param level what else its node knows, see {@link #LEVEL}; missing of an older version
  * @param lackedCpus the levels of CPU that each hypervisor cannot show to guests there; missing of an older version
+ * @param tls the label of its node's {@link TlsStage}; missing of an older version
  */
 public record HostEntry(
         String name,
@@ -31,7 +33,8 @@ public record HostEntry(
         int speaks,
         boolean savesVms,
         int level,
-        Map<Hypervisor, List<String>> lackedCpus) {
+        Map<Hypervisor, List<String>> lackedCpus,
+        String tls) {
     /** Of nodes that know rules, fences, events and collections. */
     public static final int LEVEL = 1;
 
@@ -41,7 +44,7 @@ public record HostEntry(
         lackedCpus = lackedCpus == null ? Map.of() : Map.copyOf(lackedCpus);
     }
 
-    /** One that tells nothing of its CPU. */
+    /** One that tells nothing of its CPU, or of TLS. */
     public HostEntry(
             String name,
             HostAddress address,
@@ -52,7 +55,7 @@ public record HostEntry(
             int speaks,
             boolean savesVms,
             int level) {
-        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, Map.of());
+        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, Map.of(), null);
     }
 
     /** One from before levels. */
@@ -78,6 +81,11 @@ public record HostEntry(
             boolean linuxOnKvm,
             int speaks) {
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, false);
+    }
+
+    /** How far its node was when it last took its place. */
+    public TlsStage tlsStage() {
+        return TlsStage.of(tls).orElse(TlsStage.PLAIN);
     }
 
     /** What runs that VM there. */
