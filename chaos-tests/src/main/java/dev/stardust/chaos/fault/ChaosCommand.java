@@ -165,7 +165,14 @@ public final class ChaosCommand implements Callable<Integer> {
         if (stage.vmsOn(leader).isEmpty()) {
             ApiClient api = stage.nodes().client(leader);
             String vm = stage.vms().get(0);
-            stage.pulse().whileMigrating(vm, () -> Jobs.await(api, api.post("/vms/" + vm + "/migrate", Map.of("to", leader.name())), "migrate", job -> {}));
+            stage.pulse()
+                    .whileMigrating(
+                            vm,
+                            () -> Jobs.await(
+                                    api,
+                                    api.post("/vms/" + vm + "/migrate", Map.of("to", leader.name())),
+                                    "migrate",
+                                    job -> {}));
             stage.settle();
         }
         return leader;
