@@ -62,7 +62,7 @@ final class BatchingSender extends SendChannelEndpoint {
         int to = frames.limit();
         if (to - from <= datagramBytes) {
             tellDatagramSize(frames);
-            return super.send(frames);
+            return sendOne(frames);
         }
         int at = from;
         while (at < to) {
@@ -87,26 +87,30 @@ final class BatchingSender extends SendChannelEndpoint {
 
     private int sendSome(ByteBuffer frames, int at, int to) {
         int one = Datagrams.end(frames, at, to, datagramBytes);
-        // A stream that was asked for larger frames has them go whole.
-        if (offload.cutAt(cuts && one - at <= datagramBytes ? datagramBytes : 0) && cuts && one - at == datagramBytes) {
-            int end = Datagrams.batchEnd(frames, at, to, datagramBytes);
-            try {
-                return sendDatagramChannel.isConnected()
-                        ? sendDatagramChannel.write(frames.limit(end).position(at))
-                        : 0;
-            } catch (PortUnreachableException e) {
-                return 0;
-            } catch (IOException e) {
-                return sendUncut(frames.limit(one).position(at), e);
-            }
+        int end = cuts ? Datagrams.batchEnd(frames, at, to, datagramBytes) : one;
+        if (end == one || !offload.cutAt(datagramBytes)) {
+            return sendOne(frames.limit(one).position(at));
         }
-        return super.send(frames.limit(one).position(at));
+        try {
+            return sendDatagramChannel.isConnected()
+                    ? sendDatagramChannel.write(frames.limit(end).position(at))
+                    : 0;
+        } catch (PortUnreachableException e) {
+            return 0;
+        } catch (IOException e) {
+            return sendRefused(frames.limit(one).position(at), e);
+        }
     }
 
-    /** A device without checksums of its own, or a way that takes smaller packets, refuses a batch and takes a datagram. */
-    private int sendUncut(ByteBuffer datagram, IOException refusal) {
+    /** A kernel that cannot cut refuses even a short datagram while it is told to. */
+    private int sendOne(ByteBuffer datagram) {
         offload.cutAt(0);
-        int sent = super.send(datagram);
+        return super.send(datagram);
+    }
+
+    /** IPsec, a device without checksums of its own, or a way that takes smaller packets, refuses a batch and takes a datagram. */
+    private int sendRefused(ByteBuffer datagram, IOException refusal) {
+        int sent = sendOne(datagram);
         if (sent > 0) {
             LOG.info("datagrams to {} go one by one: {}", connectAddress, refusal.getMessage());
             cuts = false;

@@ -41,10 +41,21 @@ class BatchedStreamTest {
     private static final int DATAGRAM = 1440;
     private static final int FRAMES = 150;
     private static final int WAIT_MS = 30_000;
+    private static final int SOL_SOCKET = 1;
+    private static final int SO_NO_CHECK = 11;
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
     @TempDir
     Path folder;
+
+    /** Linux cuts nothing for a socket without checksums. */
+    private boolean refused;
+
+    @Test
+    void whereBatchesAreRefusedDatagramsGoOneByOne() throws Exception {
+        refused = true;
+        carry(true, true, freePort(), StreamTransport.DEFAULT_MTU_BYTES, UnaryOperator.identity());
+    }
 
     @ParameterizedTest
     @CsvSource({"true,true,8192", "true,false,8192", "false,true,8192", "true,true,4096"})
@@ -118,6 +129,9 @@ class BatchedStreamTest {
         Set<Integer> taken = ConcurrentHashMap.newKeySet();
         SocketOptions linux = (fd, level, name, value) -> {
             boolean set = Sockets.setOption(fd, level, name, value);
+            if (refused) {
+                assertTrue(Sockets.setOption(fd, SOL_SOCKET, SO_NO_CHECK, 1));
+            }
             if (set) {
                 taken.add(name);
             }

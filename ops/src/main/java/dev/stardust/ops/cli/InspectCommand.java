@@ -2,9 +2,9 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
+import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -49,11 +49,7 @@ final class InspectCommand extends AskCommand<JsonNode> {
 
     /** As users write it; the API has the constant's name. */
     private static String cpu(String name) {
-        return Stream.of(CpuTemplate.values())
-                .filter(cpu -> cpu.name().equals(name))
-                .map(CpuTemplate::label)
-                .findFirst()
-                .orElse(name);
+        return name.toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     /** A list as its entries, each of them as its fields. */

@@ -28,6 +28,7 @@ import dev.stardust.vm.bundle.BundleSupply;
 import dev.stardust.vm.bundle.ChunkBatch;
 import dev.stardust.vm.bundle.PackedVm;
 import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -304,6 +305,9 @@ final class BundleRoutes {
                         requireTrust(file, request);
                         BundleContents contents = contents(file, request.key());
                         PackedVm packed = contents.vm();
+                        if (!packed.vm().boot().files().isEmpty()) {
+                            picture.requireLevel(HostEntry.LEVEL);
+                        }
                         PackedVm vm =
                                 withSecrets(goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
                         return use.of(new Opened(picture, file, contents, vm));

@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -61,6 +62,7 @@ public final class LeftMemories implements AutoCloseable {
     private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
+    private final Map<String, CompletableFuture<?>> borrowing = new ConcurrentHashMap<>();
     private final ScheduledExecutorService tidier = Daemons.one("left-memories");
 
     /** Those of the host with that data folder. */
@@ -118,6 +120,14 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Where nothing has been left for a VM that is to come here, keeps the memory of one of its sort that runs here. Never fails. */
     public CompletionStage<?> borrowFor(ResolvedSpec vm) {
+        String sort = sort(vm);
+        // VMs of one sort come at once in a drain, and one copy does for all.
+        CompletableFuture<?> copy =
+                borrowing.computeIfAbsent(sort, first -> borrow(vm).toCompletableFuture());
+        return copy.whenComplete((done, failure) -> borrowing.remove(sort, copy));
+    }
+
+    private CompletionStage<?> borrow(ResolvedSpec vm) {
         return host.get(() -> lender(vm))
                 .thenCompose(lender -> lender.flatMap(spec ->
                                 host.machine(spec.name()).<CompletionStage<?>>map(machine -> keep(spec, machine)))

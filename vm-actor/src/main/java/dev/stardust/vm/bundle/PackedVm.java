@@ -42,9 +42,6 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
     private static final int MOST_CPUS = 32;
     private static final int MOST_DISKS = 8;
 
-    /** A kernel, an initrd and modules. */
-    private static final int MOST_BOOT_FILES = 2 + Boot.MOST_MODULES;
-
     private static final int MOST_NETWORKS = 4;
     private static final int LEAST_MIB = 8;
     private static final int MOST_WAIT_S = 24 * 3600;
@@ -230,7 +227,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                         && isWait(health.timeoutS())
                         && health.retries() >= 1));
         require(vm.disks().size() <= MOST_DISKS && vm.networks().size() <= MOST_NETWORKS);
-        require(vm.boot().files().size() <= MOST_BOOT_FILES);
+        require(vm.boot().modules().size() <= Boot.MOST_MODULES);
+        vm.boot().modules().forEach(module -> require(module.path() != null && module.args() != null));
         vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));

@@ -36,7 +36,10 @@ public record HostEntry(
         Map<Hypervisor, List<String>> lackedCpus,
         String tls) {
     /** Of nodes that know rules, fences, events and collections. */
-    public static final int LEVEL = 1;
+    public static final int UPKEEP_LEVEL = 1;
+
+    /** Of nodes that also know full disks, and kernels that came in bundles. */
+    public static final int LEVEL = 2;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

@@ -209,17 +209,22 @@ public final class Picture {
                 .findFirst();
     }
 
-    /** Whether the node of a host knows all that this one does. */
+    /** Whether the node of a host knows rules, fences, events and collections. */
     public boolean isUpgraded(String host) {
         return find(Kind.HOSTS, host)
-                .filter(entry -> entry.level() >= HostEntry.LEVEL)
+                .filter(entry -> entry.level() >= HostEntry.UPKEEP_LEVEL)
                 .isPresent();
     }
 
     /** Refuses what an older node would not know of, and undo. */
     public void requireUpgraded() {
+        requireLevel(HostEntry.UPKEEP_LEVEL);
+    }
+
+    /** The same for what nodes know from that {@link HostEntry#level} on. */
+    public void requireLevel(int level) {
         for (String host : living()) {
-            if (!isUpgraded(host)) {
+            if (find(Kind.HOSTS, host).filter(entry -> entry.level() >= level).isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "host " + hostName(host) + " runs an older Stardust, which cannot do that: upgrade it first");

@@ -67,6 +67,7 @@ class PackedVmTest {
             value = {
                 "\"kernel\":null|\"kernel\":\"/etc/shadow\"",
                 "\"kernel\":null|\"kernel\":\"stored:../../etc/shadow\"",
+                "\"kernel\":null|\"modules\":[{\"path\":null,\"args\":\"\"}]",
                 "\"kernel\":null|\"modules\":[{\"path\":\"/etc/shadow\",\"args\":\"\"}]",
                 "\"volumes\":[]|\"volumes\":[{\"name\":\"db\",\"path\":\"/db\"}]",
                 "\"volumes\":[]|\"volumes\":[],\"folders\":[{\"folder\":\"/etc\",\"path\":\"/mnt\"}]",
