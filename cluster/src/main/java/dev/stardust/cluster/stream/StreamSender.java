@@ -5,6 +5,7 @@ import dev.stardust.cluster.stream.StreamException.Reason;
 import io.aeron.ExclusivePublication;
 import io.aeron.Publication;
 import io.aeron.logbuffer.BufferClaim;
+import io.aeron.logbuffer.FrameDescriptor;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import org.agrona.DirectBuffer;
@@ -117,6 +118,26 @@ public final class StreamSender implements AutoCloseable {
         sendNumbers(FrameFlyweight.KIND_END, sent, timeoutMs);
         finished = true;
         return sent;
+    }
+
+    /** Stands for all frames so far, for {@link #isTaken}. */
+    public long mark() {
+        return publication.position();
+    }
+
+    /**
+     * Whether the receiver has worked through the frames before that mark; to be asked until it has. Nothing comes back on a stream but
+     * room, so this fills more of that than the two ends have: with padding, of which only headers cross.
+     */
+    public boolean isTaken(long mark) {
+        int most = publication.maxMessageLength();
+        // Each end has half a term, and goes beyond that by one piece.
+        while (publication.position() - mark < publication.termBufferLength() + 3L * most) {
+            if (!accepted(publication.appendPadding(most - FrameDescriptor.FRAME_ALIGNMENT))) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** What has been sent so far. */

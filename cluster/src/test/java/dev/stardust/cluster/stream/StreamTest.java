@@ -106,6 +106,27 @@ class StreamTest {
     }
 
     @Test
+    void aSenderLearnsWhenItsFramesWereTakenAndNotBefore() throws Exception {
+        try (StreamReceiver receiver = b.openReceiver();
+                StreamSender sender = a.openSender(receiver.session())) {
+            sender.awaitConnected(WAIT_MS);
+            AtomicInteger got = new AtomicInteger();
+            for (int sent = 1; sent <= 4; sent++) {
+                sender.send(new UnsafeBuffer(new byte[50_000]), 0, 50_000, WAIT_MS);
+                long mark = sender.mark();
+                for (int look = 0; look < 100; look++) {
+                    assertFalse(sender.isTaken(mark), "nobody has polled");
+                    Thread.sleep(1);
+                }
+                while (!sender.isTaken(mark)) {
+                    receiver.poll((buffer, offset, length) -> got.incrementAndGet() > 0, 64);
+                }
+                assertEquals(sent, got.get());
+            }
+        }
+    }
+
+    @Test
     void sixtyFourMebibytesArriveIntact() {
         int total = 64 << 20;
         Random lengths = new Random(1);

@@ -36,6 +36,9 @@ final class SendSession {
     /** Fits Aeron's terms of 1 MiB, which carry messages of up to an eighth. */
     private static final int FRAME_BYTES = 120 << 10;
 
+    /** Fewer are applied sooner than the source could hear of it. */
+    private static final int AWAITED_PAGES = 512;
+
     private final HostedMachine vm;
     private final LocalMachine machine;
     private final String session;
@@ -206,6 +209,10 @@ final class SendSession {
         long bytesBefore = out.bytes();
         sendPending(slowing);
         RoundCounts counts = encoder.endRound(number, false);
+        // A few bytes can name GiB for the target to copy: it is not to do that while the guest stands still.
+        if (counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES) {
+            out.awaitTaken();
+        }
         machine.collectDirty(pending);
         long dirty = pending.cardinality() + disks.collect();
         return stats(number, counts, bytesBefore, beganNs, dirty);

@@ -101,6 +101,18 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
     }
 
+    /** Waits until the target has applied all that was sent. */
+    void awaitTaken() {
+        long mark = sender.mark();
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
+        while (!sender.isTaken(mark)) {
+            pause(
+                    deadlineNs,
+                    Reason.TIMEOUT,
+                    "the target did not catch up on " + sender.session() + " within " + STALL_MS + " ms");
+        }
+    }
+
     /** Sends the end of the stream. */
     void finish() {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
