@@ -179,11 +179,9 @@ public final class PageApplier implements AutoCloseable {
     private void copy(int source, int from, int first, int run) {
         if (source != 0) {
             put(sources.get(source).page(from), first, run);
-            return;
-        }
-        // One by one, since a page may be copied from the one before it.
-        for (int n = 0; n < run; n++) {
-            if (from != first) {
+        } else if (from != first) {
+            // One by one, since a page may be copied from the one before it.
+            for (int n = 0; n < run; n++) {
                 put(memory.page(from + n), first + n, 1);
             }
         }
@@ -191,14 +189,15 @@ public final class PageApplier implements AutoCloseable {
 
     private void put(long from, int first, int run) {
         long bytes = (long) run * Pages.SIZE;
+        if (file < 0) {
+            UnsafeApi.copyMemory(from, memory.page(first), bytes);
+            return;
+        }
         long done = 0;
-        while (file >= 0 && done < bytes) {
+        while (done < bytes) {
             done += Libc.check(
                     Libc.C.pwrite(file, from + done, bytes - done, (long) first * Pages.SIZE + done),
                     "writing the guest's memory");
-        }
-        if (file < 0) {
-            UnsafeApi.copyMemory(from, memory.page(first), bytes);
         }
     }
 

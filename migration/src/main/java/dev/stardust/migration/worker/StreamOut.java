@@ -9,6 +9,7 @@ import dev.stardust.migration.page.FrameSink;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.IdleStrategy;
@@ -72,7 +73,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             pause(
                     deadlineNs,
                     Reason.NOT_CONNECTED,
-                    "the target did not answer on " + sender.session() + " within " + CONNECT_MS
+                    () -> "the target did not answer on " + sender.session() + " within " + CONNECT_MS
                             + " ms: is its UDP port reachable from here?");
         }
     }
@@ -109,7 +110,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             pause(
                     deadlineNs,
                     Reason.TIMEOUT,
-                    "the target did not catch up on " + sender.session() + " within " + STALL_MS + " ms");
+                    () -> "the target did not catch up on " + sender.session() + " within " + STALL_MS + " ms");
         }
     }
 
@@ -149,14 +150,14 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             pause(
                     deadlineNs,
                     Reason.TIMEOUT,
-                    "the target took nothing on " + sender.session() + " for " + STALL_MS + " ms");
+                    () -> "the target took nothing on " + sender.session() + " for " + STALL_MS + " ms");
         }
     }
 
-    private void pause(long deadlineNs, Reason reason, String message) {
+    private void pause(long deadlineNs, Reason reason, Supplier<String> message) {
         checkCancelled();
         if (System.nanoTime() - deadlineNs >= 0) {
-            throw new StreamException(reason, message);
+            throw new StreamException(reason, message.get());
         }
         idle.idle();
     }

@@ -32,10 +32,9 @@ final class MigrationRoutes {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration LOOK_EVERY = Duration.ofMillis(100);
 
-    /** Until the last round; who waits for the end is to hear of it at once. */
-    private static final Duration LOOK_IN_ROUNDS = Duration.ofMillis(100);
-
+    /** From the last round on: who waits for the end is to hear of it at once. */
     private static final Duration LOOK_AT_END = Duration.ofMillis(10);
+
     private static final int UNANSWERED_LIMIT = 300;
     private static final int MOST_DOWNTIME_MS = 10_000;
     private static final int MOST_MIBS = 99_999;
@@ -155,7 +154,7 @@ final class MigrationRoutes {
             Migration soFar = describe(progress);
             job.partial(soFar);
             if (!progress.ended()) {
-                return Hosts.later(progress.last() ? LOOK_AT_END : LOOK_IN_ROUNDS, () -> look(0));
+                return Hosts.later(progress.last() ? LOOK_AT_END : LOOK_EVERY, () -> look(0));
             }
             if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
                 throw new ClusterException(

@@ -211,9 +211,11 @@ public final class Picture {
 
     /** Whether the node of a host knows rules, fences, events and collections. */
     public boolean isUpgraded(String host) {
-        return find(Kind.HOSTS, host)
-                .filter(entry -> entry.level() >= HostEntry.UPKEEP_LEVEL)
-                .isPresent();
+        return hasLevel(host, HostEntry.UPKEEP_LEVEL);
+    }
+
+    private boolean hasLevel(String host, int level) {
+        return find(Kind.HOSTS, host).filter(entry -> entry.level() >= level).isPresent();
     }
 
     /** Refuses what an older node would not know of, and undo. */
@@ -224,7 +226,7 @@ public final class Picture {
     /** The same for what nodes know from that {@link HostEntry#level} on. */
     public void requireLevel(int level) {
         for (String host : living()) {
-            if (find(Kind.HOSTS, host).filter(entry -> entry.level() >= level).isEmpty()) {
+            if (!hasLevel(host, level)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "host " + hostName(host) + " runs an older Stardust, which cannot do that: upgrade it first");

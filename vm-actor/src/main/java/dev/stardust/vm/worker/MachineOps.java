@@ -79,16 +79,14 @@ final class MachineOps implements AutoCloseable {
     }
 
     private CompletionStage<JsonNode> status(JsonNode body) {
-        Protocol.Vm request = fromTree(body, Protocol.Vm.class);
-        HostedMachine machine = table.get(request.vm(), request.epoch());
+        HostedMachine machine = hosted(body);
         return machine.machine()
                 .status()
                 .thenApply(s -> toTree(new Protocol.Status(s.phase(), s.reason(), machine.uptimeMs(s), s.exits())));
     }
 
     private CompletionStage<JsonNode> devices(JsonNode body) {
-        Protocol.Vm request = fromTree(body, Protocol.Vm.class);
-        HostedMachine machine = table.get(request.vm(), request.epoch());
+        HostedMachine machine = hosted(body);
         return machine.machine().devices().thenApplyAsync(devices -> {
             List<DeviceReport> all = new ArrayList<>(devices);
             MemoryReport.of(machine.machine(), table.all().size()).ifPresent(all::add);
@@ -249,8 +247,7 @@ final class MachineOps implements AutoCloseable {
     }
 
     private CompletionStage<JsonNode> destroy(JsonNode body) {
-        Protocol.Vm request = fromTree(body, Protocol.Vm.class);
-        HostedMachine machine = table.get(request.vm(), request.epoch());
+        HostedMachine machine = hosted(body);
         return empty(destroy(machine));
     }
 
@@ -259,8 +256,12 @@ final class MachineOps implements AutoCloseable {
     }
 
     private Machine machine(JsonNode body) {
+        return hosted(body).machine();
+    }
+
+    private HostedMachine hosted(JsonNode body) {
         Protocol.Vm request = fromTree(body, Protocol.Vm.class);
-        return table.get(request.vm(), request.epoch()).machine();
+        return table.get(request.vm(), request.epoch());
     }
 
     private static CompletionStage<JsonNode> empty(CompletionStage<?> stage) {
