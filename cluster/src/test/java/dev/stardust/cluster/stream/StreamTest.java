@@ -111,15 +111,19 @@ class StreamTest {
                 StreamSender sender = a.openSender(receiver.session())) {
             sender.awaitConnected(WAIT_MS);
             AtomicInteger got = new AtomicInteger();
+            FrameHandler counting = (buffer, offset, length) -> got.incrementAndGet() > 0;
             for (int sent = 1; sent <= 4; sent++) {
-                sender.send(new UnsafeBuffer(new byte[50_000]), 0, 50_000, WAIT_MS);
+                // The padding of the round before may still fill the stream.
+                while (!sender.offer(new UnsafeBuffer(new byte[50_000]), 0, 50_000)) {
+                    receiver.poll(counting, 64);
+                }
                 long mark = sender.mark();
                 for (int look = 0; look < 100; look++) {
                     assertFalse(sender.isTaken(mark), "nobody has polled");
                     Thread.sleep(1);
                 }
                 while (!sender.isTaken(mark)) {
-                    receiver.poll((buffer, offset, length) -> got.incrementAndGet() > 0, 64);
+                    receiver.poll(counting, 64);
                 }
                 assertEquals(sent, got.get());
             }
