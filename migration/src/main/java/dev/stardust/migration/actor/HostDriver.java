@@ -1,5 +1,8 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.vm.worker.MachineInfo;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineStatus;
@@ -144,12 +147,15 @@ public final class HostDriver implements WorkerDriver {
             if (command instanceof WorkerCommand.ReceiveAndHold c) {
                 return machine(c.attempt())
                         .request(MigrationOps.RECEIVE_HOLD, Map.of(), LONG)
-                        .thenApply(done -> new WorkerResult.Ok());
+                        .thenApply(HostDriver::handedOver);
+            }
+            if (command instanceof WorkerCommand.Withdraw c) {
+                return c.attempt().source().equals(self) ? stopSending(c.attempt()) : stopReceiving(c.attempt());
             }
             if (command instanceof WorkerCommand.ResumeTarget c) {
                 return resumeTarget(c);
             }
-            return discard(((WorkerCommand.DiscardIncoming) command).attempt(), new VmEvent.IncomingAborted());
+            return discardIncoming(((WorkerCommand.DiscardIncoming) command).attempt());
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -222,6 +228,39 @@ public final class HostDriver implements WorkerDriver {
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
+    private CompletionStage<WorkerResult> stopSending(Attempt attempt) {
+        Optional<RemoteMachine> machine = workers.machine(attempt.vm());
+        return machine.filter(found -> belongsTo(found.tag(), attempt))
+                .map(found -> found.request(MigrationOps.SEND_STOP, Map.of(), QUICK).thenApply(HostDriver::handedOver))
+                .orElseGet(() -> CompletableFuture.completedStage(new WorkerResult.HandedOver(machine.isEmpty())));
+    }
+
+    private CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {
+        RemoteMachine machine = workers.machine(attempt.vm()).filter(found -> belongsTo(found.tag(), attempt)).orElse(null);
+        WorkerResult none = new WorkerResult.HandedOver(false);
+        if (machine == null) {
+            return CompletableFuture.completedStage(none);
+        }
+        return ifKnown(machine, MigrationOps.RECEIVE_STOP)
+                .thenCompose(reply -> reply.path("broken").asBoolean()
+                        ? machine.destroy().thenApply(gone -> none)
+                        : CompletableFuture.completedStage(handedOver(reply)));
+    }
+
+    /** For operations that there is no need of in a worker so old that it does not know them. */
+    private static CompletionStage<JsonNode> ifKnown(RemoteMachine machine, String operation) {
+        return machine.request(operation, Map.of(), QUICK).exceptionally(failure -> {
+            if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP) {
+                return MissingNode.getInstance();
+            }
+            throw new CompletionException(Causes.of(failure));
+        });
+    }
+
+    private static WorkerResult handedOver(JsonNode reply) {
+        return new WorkerResult.HandedOver(reply.path("handedOver").asBoolean());
+    }
+
     private CompletionStage<WorkerResult> resumeSource(WorkerCommand.ResumeSource command) {
         Attempt attempt = command.attempt();
         Optional<RemoteMachine> found = workers.machine(attempt.vm());
@@ -273,7 +312,9 @@ public final class HostDriver implements WorkerDriver {
                         MigrationOps.RECEIVE_START,
                         new MigrationOps.ReceiveStart(aeronFolder.toString(), endpoint, seals, known),
                         QUICK)
-                .thenApply(reply -> reply.path("session").asText());
+                .thenApply(reply -> Json.read(reply.path("session").asText(), ObjectNode.class)
+                        .put(MigrationOps.TAKES_OVER, true)
+                        .toString());
     }
 
     private CompletionStage<?> keepForTheWayBack(Attempt attempt) {
@@ -296,12 +337,41 @@ public final class HostDriver implements WorkerDriver {
                                     () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
                             .startedFor(attempt.id(), command.epoch());
                     return vmHost.markStarted(attempt.vm())
-                            .thenCompose(marked -> machine.resume())
-                            .thenCompose(runs -> machine.place(command.epoch(), ""))
-                            .thenCompose(placed ->
-                                    stepIfApplies(attempt.vm(), new VmEvent.IncomingDone(command.epoch()), now));
+                            .thenCompose(marked -> runUnlessOver(machine))
+                            .thenCompose(runs -> ifKnown(machine, MigrationOps.RECEIVE_SETTLE))
+                            .thenCompose(settled -> machine.place(command.epoch(), ""))
+                            .thenCompose(placed -> stepIfApplies(attempt.vm(), new VmEvent.IncomingDone(command.epoch()), now));
                 })
-                .thenApply(done -> new WorkerResult.Ok());
+                .thenCompose(done -> machine.status())
+                .thenApply(status -> {
+                    // A VM that was still on its way in has not minded what was told of its machine.
+                    host.tell(new HostActor.MachineTold(
+                            new MachineInfo(attempt.vm(), command.epoch(), "", status.phase(), status.reason())));
+                    return new WorkerResult.Ok();
+                });
+    }
+
+    private static CompletionStage<Void> runUnlessOver(RemoteMachine machine) {
+        return machine.resume().exceptionallyCompose(failure -> machine.status().thenAccept(status -> {
+            if (status.phase() != Phase.ENDED) {
+                throw new CompletionException(Causes.of(failure));
+            }
+        }));
+    }
+
+    /** A late message of an attempt must not end a VM that rests here. */
+    private CompletionStage<WorkerResult> discardIncoming(Attempt attempt) {
+        return vmHost.find(attempt.vm())
+                .thenCompose(record -> workers.machine(attempt.vm()).isEmpty()
+                                && record.filter(found -> !isArriving(found, attempt)).isPresent()
+                        ? CompletableFuture.completedStage(new WorkerResult.Ok())
+                        : discard(attempt, new VmEvent.IncomingAborted()));
+    }
+
+    private static boolean isArriving(VmRecord record, Attempt attempt) {
+        return record.arrival() != null
+                && record.arrival().attempt().equals(attempt.id())
+                && (record.startedAttempt().isEmpty() || !record.state().rests());
     }
 
     /** Ends this attempt's copy, whatever is left of it; a machine without the attempt's tag is left alone. */

@@ -1,5 +1,10 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.registry.Compare;
+import java.util.stream.Stream;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -237,14 +242,14 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         Run run = runs.get(attempt.vm());
         switch (MigrationRouting.route(message, run != null)) {
             case TO_CORE -> {
-                if (message instanceof PeerMessage.Running && run.source) {
+                if (run.source && tellsOfRunning(message)) {
                     book.runsAgain(run.attempt);
                 }
                 feed(run, new Event.Peer(message));
             }
             case NEW_TARGET ->
                 begin(
-                        MigrationTargetCore.start((PeerMessage.Offer) message, limits),
+                        MigrationTargetCore.answering(message, limits),
                         attempt.vm(),
                         attempt.id(),
                         false);
@@ -253,6 +258,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             case DROP -> getContext().getLog().debug("no migration for {}", wire.kind());
         }
         return this;
+    }
+
+    private static boolean tellsOfRunning(PeerMessage message) {
+        return message instanceof PeerMessage.Running
+                || (message instanceof PeerMessage.Beat beat && beat.phase() == MigrationPhase.RESUMING);
     }
 
     private Behavior<Command> onGuestPaused(GuestPaused m) {
@@ -271,6 +281,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     /** Level-triggered recovery: whatever a node process that died has left behind is found sooner or later. */
     private Behavior<Command> onLook() {
+        runs.values().forEach(this::lookAtTarget);
         Set<String> vms = new HashSet<>(localVms.get());
         for (Entry entry : registry.now().under("migrations/")) {
             String vm = entry.key().substring("migrations/".length());
@@ -291,6 +302,16 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             }
         }
         return this;
+    }
+
+    private void lookAtTarget(Run run) {
+        if (run.source && run.core.phase() == MigrationPhase.COMMITTING) {
+            registry.current().thenAccept(state -> {
+                if (!Picture.of(state).mayRunAhead(run.vm)) {
+                    later(run, new Event.TargetEnded());
+                }
+            });
+        }
     }
 
     private Behavior<Command> onFound(Found m) {
@@ -342,14 +363,14 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     private void apply(Run run, Effect effect) {
         if (effect instanceof Effect.CommitTxn e) {
-            registry.commit(VolumeEntry.along(e.txn(), run.vm, registry.now()))
+            registry.commit(ofThisProcess(VolumeEntry.along(e.txn(), run.vm, registry.now())))
                     .whenComplete((result, failure) -> later(
                             run,
                             failure == null
                                     ? new Event.TxnDone(e.txn().requestId(), result.applied(), result.revision())
                                     : new Event.TxnUnknown(e.txn().requestId())));
         } else if (effect instanceof Effect.ReadRegistry e) {
-            read(run, e)
+            read(e)
                     .whenComplete((state, failure) -> later(
                             run,
                             failure == null
@@ -375,11 +396,21 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         }
     }
 
-    /** An attempt opens with two reads. The first has brought this node's copy up to date, and its transactions check what both saw. */
-    private CompletionStage<RegistryState> read(Run run, Effect.ReadRegistry read) {
-        return run.core.phase() == MigrationPhase.OPENING && read.readId() == 2
-                ? CompletableFuture.completedStage(registry.now())
-                : registry.current();
+    /** Does not apply once the node has entered itself anew: a dead process's abort would else take back a guest that its successor runs. */
+    private Txn ofThisProcess(Txn txn) {
+        return registry.now()
+                .get(Kind.HOSTS.key(self))
+                .map(entered -> new Txn(
+                        txn.requestId() + "@" + entered.modRevision(),
+                        Stream.concat(txn.when().stream(), Stream.of(new Compare.AtRevision(entered.key(), entered.modRevision())))
+                                .toList(),
+ txn.then(),
+ txn.otherwise()))
+                .orElse(txn);
+    }
+
+    private CompletionStage<RegistryState> read(Effect.ReadRegistry read) {
+        return read.glance() ? CompletableFuture.completedStage(registry.now()) : registry.current();
     }
 
     private void command(Run run, WorkerCommand command) {

@@ -21,6 +21,9 @@ public record PeerWire(String kind, Attempt attempt, String text, boolean flag, 
         if (message instanceof PeerMessage.Offer m) {
             return wire("offer", m, m.spec());
         }
+        if (message instanceof PeerMessage.Announce m) {
+            return wire("announce", m, m.spec());
+        }
         if (message instanceof PeerMessage.Accepted m) {
             return wire("accepted", m, m.session());
         }
@@ -51,7 +54,8 @@ public record PeerWire(String kind, Attempt attempt, String text, boolean flag, 
         String words = text == null ? "" : text;
         PeerMessage message =
                 switch (kind) {
-                    case "offer" -> new PeerMessage.Offer(attempt, words);
+                    case "announce" -> new PeerMessage.Announce(attempt, words);
+case "offer" -> new PeerMessage.Offer(attempt, words);
                     case "accepted" -> new PeerMessage.Accepted(attempt, words);
                     case "refused" -> new PeerMessage.Refused(attempt, words);
                     case "beat" -> beat();

@@ -24,4 +24,9 @@ public record Attempt(String id, String vm, String source, String target, long e
             throw new IllegalArgumentException("epoch " + epoch + " of VM " + vm + " is negative");
         }
     }
+
+    /** Whether this one moves the VM on from where that one has brought it. */
+    boolean follows(Attempt earlier) {
+        return source.equals(earlier.target) && epoch == earlier.epoch + 1;
+    }
 }

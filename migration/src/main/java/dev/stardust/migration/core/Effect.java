@@ -7,8 +7,17 @@ public sealed interface Effect {
     /** Propose the transaction; answers {@link Event.TxnDone} or {@link Event.TxnUnknown}. */
     record CommitTxn(Txn txn) implements Effect {}
 
-    /** Read one key, linearizably; answers {@link Event.RegistryRead} or {@link Event.RegistryReadFailed}. */
-    record ReadRegistry(long readId, String key) implements Effect {}
+    /**
+     * Read one key; answers {@link Event.RegistryRead} or {@link Event.RegistryReadFailed}.
+     *
+     * @param glance whether this host's copy will do, since a transaction checks what was seen; else the read is linearizable
+     */
+    record ReadRegistry(long readId, String key, boolean glance) implements Effect {
+        /** A linearizable one. */
+        public ReadRegistry(long readId, String key) {
+            this(readId, key, false);
+        }
+    }
 
     /** Send to the migration actors of another host. */
     record Tell(String host, PeerMessage message) implements Effect {}

@@ -14,7 +14,7 @@ public sealed interface Event {
     /** The registry did not answer: the transaction may have applied or may apply later. */
     record TxnUnknown(String requestId) implements Event {}
 
-    /** A linearizable read's answer to {@link Effect.ReadRegistry}. */
+    /** The answer to {@link Effect.ReadRegistry}. */
     record RegistryRead(long readId, Optional<Entry> entry) implements Event {}
 
     /** A read failed. */
@@ -34,6 +34,9 @@ public sealed interface Event {
 
     /** The worker process that held the machine died, and its copy of the guest with it. */
     record WorkerLost(String reason) implements Event {}
+
+    /** The target's host was removed, or has died and taken the guest's worker with it. */
+    record TargetEnded() implements Event {}
 
     /** A timer set by {@link Effect.SetTimer} ran out. */
     record Timer(String name) implements Event {}

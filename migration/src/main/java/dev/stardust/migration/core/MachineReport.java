@@ -7,7 +7,7 @@ import java.util.Optional;
  *
  * @param kind what there is
  * @param attempt the attempt that the copy is tagged with: the source's from {@code StartSend} until it is resumed or
- *     discarded, the target's from {@code PrepareIncoming} until it is discarded or migrates on; empty without one
+ *     discarded, the target's from {@code PrepareIncoming} until it is discarded or {@code ResumeTarget} is done; empty without one
  */
 public record MachineReport(Kind kind, Optional<Attempt> attempt) {
     /** What there is. */

@@ -38,6 +38,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
     private Purpose purpose;
     private long readId;
     private String readKey;
+    private boolean glance;
     private WorkerCommand command;
 
     MigrationCore(MigrationLimits limits, MigrationPhase phase) {
@@ -93,9 +94,11 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
         } else if (event instanceof Event.GuestPaused) {
             onGuestPaused();
         } else if (event instanceof Event.WorkerLost e) {
-            boolean waiting = command != null;
+            WorkerCommand unanswered = command;
             command = null;
-            onWorkerLost(e.reason(), waiting);
+            onWorkerLost(e.reason(), unanswered);
+        } else if (event instanceof Event.TargetEnded) {
+            onTargetEnded();
         } else if (event instanceof Event.Peer e) {
             onPeer(e.message());
         } else if (event instanceof Event.Cancel e) {
@@ -115,7 +118,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
             }
             case READ_TIMER -> {
                 if (readKey != null) {
-                    emit(new Effect.ReadRegistry(readId, readKey));
+                    emit(new Effect.ReadRegistry(readId, readKey, glance));
                     setTimer(READ_TIMER, limits.commitTimeoutMs());
                 }
             }
@@ -163,8 +166,10 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
 
     abstract void onGuestPaused();
 
-    /** {@code waiting}: a command was under way, whose answer will not come. */
-    abstract void onWorkerLost(String reason, boolean waiting);
+    /** {@code unanswered}: the command that was under way, whose answer will not come, or null. */
+    abstract void onWorkerLost(String reason, WorkerCommand unanswered);
+
+    abstract void onTargetEnded();
 
     abstract void onPeer(PeerMessage message);
 
@@ -197,18 +202,24 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
 
     /** Reads {@code migrations/VM}. Answers to reads asked for earlier are ignored: they may be older than this wish. */
     final void readRecord() {
-        read(MigrationRecord.key(vm()));
+        read(MigrationRecord.key(vm()), false);
     }
 
     /** Reads {@code placements/VM}, likewise. */
     final void readPlacement() {
-        read(Placement.key(vm()));
+        read(Placement.key(vm()), false);
     }
 
-    private void read(String key) {
+    /** Whether the last read was of this host's copy, which may be old. */
+    final boolean glanced() {
+        return glance;
+    }
+
+    final void read(String key, boolean atAGlance) {
         readId++;
         readKey = key;
-        emit(new Effect.ReadRegistry(readId, key));
+        glance = atAGlance;
+        emit(new Effect.ReadRegistry(readId, key, glance));
         setTimer(READ_TIMER, limits.commitTimeoutMs());
     }
 

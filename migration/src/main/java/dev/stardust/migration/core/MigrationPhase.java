@@ -14,7 +14,7 @@ public enum MigrationPhase {
     PAUSING,
     /** The guest is paused; last pages, last disk blocks and the device state go to the target. */
     FINAL,
-    /** The target has applied and fsynced everything and proposes the commit; the source waits to see it. */
+    /** The target has applied and fsynced everything and proposes the commit, mostly with the guest running; the source waits to see it. */
     COMMITTING,
     /** The commit applied: the target resumes the guest, the source waits for its word. */
     RESUMING,

@@ -13,7 +13,7 @@ public final class MigrationRouting {
     public enum Route {
         /** Give it to the core that is there. */
         TO_CORE,
-        /** Make {@link MigrationTargetCore#start}. */
+        /** Make {@link MigrationTargetCore#answering}. */
         NEW_TARGET,
         /** Make {@link MigrationTargetCore#recover}; it answers the question by itself. */
         RECOVER_TARGET,
@@ -32,7 +32,7 @@ public final class MigrationRouting {
     public static Route route(PeerMessage message, boolean hasCore) {
         if (hasCore) {
             return Route.TO_CORE;
-        } else if (message instanceof PeerMessage.Offer) {
+        } else if (message instanceof PeerMessage.Offer || message instanceof PeerMessage.Announce) {
             return Route.NEW_TARGET;
         } else if (message instanceof PeerMessage.Ask) {
             return Route.RECOVER_TARGET;
@@ -55,13 +55,15 @@ public final class MigrationRouting {
         return switch (local.kind()) {
             case PAUSED -> Recovery.SOURCE;
             case INCOMING, HELD -> Recovery.TARGET;
-            case RUNNING -> isSending(self, local) || isOpenHere(self, record) ? Recovery.SOURCE : Recovery.NONE;
+            case RUNNING -> local.attempt().isPresent()
+                    ? sideOf(self, local.attempt().get())
+                    : isOpenHere(self, record) ? Recovery.SOURCE : Recovery.NONE;
             case NONE, STARTED_AND_GONE -> isOpenHere(self, record) ? Recovery.SOURCE : Recovery.NONE;
         };
     }
 
-    private static boolean isSending(String self, MachineReport local) {
-        return local.attempt().filter(a -> a.source().equals(self)).isPresent();
+    private static Recovery sideOf(String self, Attempt attempt) {
+        return attempt.source().equals(self) ? Recovery.SOURCE : Recovery.TARGET;
     }
 
     private static boolean isOpenHere(String self, Optional<MigrationRecord> record) {

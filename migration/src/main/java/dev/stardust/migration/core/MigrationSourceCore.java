@@ -1,5 +1,6 @@
 package dev.stardust.migration.core;
 
+import dev.stardust.migration.core.WorkerCommand.Withdraw;
 import dev.stardust.migration.core.Effect.Outcome;
 import dev.stardust.migration.core.WorkerCommand.DiscardSource;
 import dev.stardust.migration.core.WorkerCommand.Inspect;
@@ -16,7 +17,7 @@ import java.util.OptionalLong;
 /**
  * The side that runs the guest when the migration begins.
  *
- * <p>Its rules: a failure before the commit ends in a proposed abort; the guest is resumed only after the abort was
+ * <p>Its rules: a failure before the guest is handed over ends in a proposed abort, and afterwards only the target proposes one while it lives; the guest is resumed only after the abort was
  * seen to apply; the paused copy is kept until the target has said that it started the guest; the VM is taken back only
  * after the target has said that it never did and holds no copy.
  */
@@ -34,11 +35,25 @@ public final class MigrationSourceCore extends SourceEnding {
     private long openRevision;
     private boolean openRefused;
 
+    /** Whether the attempt is being opened on what this host's copy of the registry says. */
+    private boolean trusting = true;
+
+    private Handover handover;
+
+    /** Whether the target may run the guest before the commit. */
+    private enum Handover {
+        NO,
+        /** The worker knows. */
+        UNKNOWN,
+        YES
+    }
+
     private MigrationSourceCore(
             String self, String vm, Attempt attempt, String spec, MigrationLimits limits, MigrationPhase phase) {
         super(self, vm, attempt, limits, phase);
         this.spec = spec;
         this.convergence = new Convergence(limits);
+        this.handover = recovering ? Handover.UNKNOWN : Handover.NO;
     }
 
     /** A new attempt to move a VM that runs here; {@code spec} is passed on to the target's worker unread. */
@@ -62,7 +77,8 @@ public final class MigrationSourceCore extends SourceEnding {
             worker(new Inspect(vm(), ""));
         } else {
             enter(MigrationPhase.OPENING, "");
-            readPlacement();
+            tell(attempt.target(), new PeerMessage.Announce(attempt, spec));
+            read(Placement.key(vm()), true);
         }
     }
 
@@ -75,12 +91,9 @@ public final class MigrationSourceCore extends SourceEnding {
                 Placement expected = new Placement(self, attempt.epoch());
                 if (placement.isPresent() && placement.get().equals(expected)) {
                     placementRevision = revision;
-                    readRecord();
+                    read(MigrationRecord.key(vm()), trusting);
                 } else {
-                    finish(
-                            MigrationPhase.ABORTED,
-                            Outcome.ABORTED,
-                            "VM " + vm() + " is not placed here at epoch " + attempt.epoch());
+                    notOpened("VM " + vm() + " is not placed here at epoch " + attempt.epoch());
                 }
             }
             case TAKING_BACK -> {
@@ -124,7 +137,8 @@ public final class MigrationSourceCore extends SourceEnding {
                     finish(MigrationPhase.ABORTED, Outcome.NOTHING, "no attempt of this host");
                 } else if (isOpen(read)) {
                     // A restarted node learns the open record's revision only here.
-                    propose(Purpose.ABORT, MigrationTxns.abort(attempt, revision, self));
+                    openRevision = revision;
+                    close();
                 } else {
                     afterClosed();
                 }
@@ -171,15 +185,22 @@ public final class MigrationSourceCore extends SourceEnding {
             return;
         }
         MigrationRecord previous = record.get();
-        // An open record of this host with no core is a late child of a dead node process: it is superseded.
-        if (previous.state() == MigrationRecord.State.OPEN
-                && !previous.attempt().source().equals(self)) {
-            finish(
-                    MigrationPhase.ABORTED,
-                    Outcome.ABORTED,
-                    "VM " + vm() + " is being moved by " + previous.attempt().source());
+        // Also one that a dead node process has left: its guest may have been handed over, which its recovery finds out.
+        if (previous.state() == MigrationRecord.State.OPEN) {
+            notOpened("VM " + vm() + " is being moved by " + previous.attempt().source());
         } else {
             propose(Purpose.OPEN, MigrationTxns.open(attempt, placementRevision, OptionalLong.of(revision)));
+        }
+    }
+
+    private void notOpened(String reason) {
+        if (trusting) {
+            trusting = false;
+            openRefused = false;
+            readPlacement();
+        } else {
+            tell(attempt.target(), new PeerMessage.Aborted(attempt, reason));
+            finish(MigrationPhase.ABORTED, Outcome.ABORTED, reason);
         }
     }
 
@@ -189,10 +210,7 @@ public final class MigrationSourceCore extends SourceEnding {
             openRevision = revision;
             opened();
         } else {
-            finish(
-                    MigrationPhase.ABORTED,
-                    Outcome.ABORTED,
-                    "VM " + vm() + " was moved, or another migration of it began, meanwhile; try again");
+            notOpened("VM " + vm() + " was moved, or another migration of it began, meanwhile; try again");
         }
     }
 
@@ -218,9 +236,40 @@ public final class MigrationSourceCore extends SourceEnding {
     private void abort(String reason) {
         if (phase() == MigrationPhase.OPENING && abortReason.isEmpty()) {
             abortReason = reason;
-        } else if (mayAbort()) {
+        } else if (mayAbort() && handover != Handover.YES) {
             abortReason = reason;
-            proposeAbort();
+            close();
+        }
+    }
+
+    /** Ends the open attempt, or has the target end it. */
+    private void close() {
+        switch (handover) {
+            case NO -> proposeAbort();
+            case UNKNOWN -> {
+                enter(MigrationPhase.ABORTING, abortReason);
+                worker(new Withdraw(attempt));
+            }
+            case YES -> {
+                enter(MigrationPhase.COMMITTING, "its guest may run on the target, whose word is awaited");
+                poll();
+            }
+        }
+    }
+
+    private void poll() {
+        if (handover == Handover.YES) {
+            tell(attempt.target(), new PeerMessage.Ask(attempt));
+        }
+        readRecord();
+        setTimer(POLL_TIMER, limits.pollMs());
+    }
+
+    @Override
+    void onTargetEnded() {
+        if (phase() == MigrationPhase.COMMITTING && handover == Handover.YES) {
+            handover = Handover.NO;
+            abort("its target has died");
         }
     }
 
@@ -235,14 +284,19 @@ public final class MigrationSourceCore extends SourceEnding {
     void onWorkerDone(WorkerCommand done, WorkerResult result) {
         if (done instanceof Inspect && result instanceof WorkerResult.Report report) {
             inspected(report.report());
-        } else if (done instanceof StartSend) {
+        } else if (done instanceof StartSend && phase() == MigrationPhase.ROUNDS) {
             worker(new Round(attempt, 1));
-        } else if (done instanceof Round && result instanceof WorkerResult.Round round) {
+        } else if (done instanceof Round && phase() == MigrationPhase.ROUNDS && result instanceof WorkerResult.Round round) {
             roundDone(round.stats());
         } else if (done instanceof PauseAndFinal && pausingOrFinal()) {
             enter(MigrationPhase.COMMITTING, "");
             setTimer(FINAL_TIMER, limits.commitTimeoutMs());
             setTimer(POLL_TIMER, limits.pollMs());
+        } else if (done instanceof Withdraw && result instanceof WorkerResult.HandedOver handed) {
+            if (phase() == MigrationPhase.ABORTING) {
+                handover = handed.yes() ? Handover.YES : Handover.NO;
+                close();
+            }
         } else if (done instanceof ResumeSource resumed) {
             tell(attempt.target(), new PeerMessage.Aborted(attempt, abortReason));
             boolean takenBack = resumed.epoch() > attempt.epoch();
@@ -274,7 +328,8 @@ public final class MigrationSourceCore extends SourceEnding {
             case FINAL -> {
                 enter(MigrationPhase.PAUSING, decision.reason());
                 setTimer(FINAL_TIMER, limits.finalTimeoutMs());
-                worker(new PauseAndFinal(attempt));
+                handover = Handover.UNKNOWN;
+worker(new PauseAndFinal(attempt));
             }
         }
     }
@@ -301,18 +356,20 @@ public final class MigrationSourceCore extends SourceEnding {
     }
 
     @Override
-    void onWorkerLost(String reason, boolean waiting) {
-        lostReason = reason;
+    void onWorkerLost(String reason, WorkerCommand unanswered) {
+ lostReason = reason;
         switch (phase()) {
             case RECOVERING -> {
-                if (waiting) {
-                    readRecord();
-                }
+                if (unanswered != null) {
+ readRecord();
+ }
             }
             case ABORTING, TAKING_BACK -> {
-                if (waiting) {
-                    lost();
-                }
+                if (unanswered instanceof Withdraw) {
+ worker(unanswered);
+ } else if (unanswered != null) {
+ lost();
+ }
             }
             case DISCARDING -> discarded();
             default -> abort(reason);
@@ -323,7 +380,10 @@ public final class MigrationSourceCore extends SourceEnding {
 
     @Override
     void onPeer(PeerMessage message) {
-        if (attempt == null || !message.attempt().equals(attempt)) {
+        if (attempt != null && message.attempt().follows(attempt) && committedOrMayBe()) {
+            discard(Outcome.MOVED, ""); // It is sent back already, so it ran there.
+        }
+        if (!message.attempt().equals(attempt)) {
             return;
         }
         if (mayAbort()) {
@@ -375,11 +435,10 @@ public final class MigrationSourceCore extends SourceEnding {
             }
             case POLL_TIMER -> {
                 if (phase() == MigrationPhase.COMMITTING) {
-                    readRecord();
-                    setTimer(POLL_TIMER, limits.pollMs());
-                }
-            }
-            case ASK_TIMER -> {
+                    poll();
+ }
+ }
+ case ASK_TIMER -> {
                 if (phase() == MigrationPhase.RESUMING) {
                     tell(attempt.target(), new PeerMessage.Ask(attempt));
                     readPlacement();

@@ -1,5 +1,6 @@
 package dev.stardust.migration.core;
 
+import dev.stardust.migration.core.WorkerCommand.Withdraw;
 import dev.stardust.migration.core.Effect.Outcome;
 import dev.stardust.migration.core.WorkerCommand.DiscardIncoming;
 import dev.stardust.migration.core.WorkerCommand.Inspect;
@@ -12,9 +13,9 @@ import java.util.Optional;
 /**
  * The side that shall run the guest.
  *
- * <p>Its rules: the commit is proposed only when everything is applied and on stable storage; the guest is started only
- * after the commit was seen to apply; a copy is destroyed only after the abort was seen to apply; "never started here"
- * is said only when the commit was seen and afterwards the host was found to hold no copy.
+ * <p>Its rules: the commit is proposed only when everything is applied and on stable storage; the guest runs only after it was handed over,
+ * or the commit was seen to apply; the abort is proposed only when no guest runs or will; a copy is destroyed only after the attempt was seen
+ * to be closed; "never started here" is said only when the commit was seen and afterwards the host was found to hold no copy.
  */
 public final class MigrationTargetCore extends MigrationCore {
     private static final String RESUME_TIMER = "resume";
@@ -23,6 +24,7 @@ public final class MigrationTargetCore extends MigrationCore {
     private final String spec;
     private final boolean recovering;
 
+    /** 0 until the record was read. */
     private long openRevision;
     private long placementRevision;
     private String session = "";
@@ -36,6 +38,12 @@ public final class MigrationTargetCore extends MigrationCore {
     /** Set when the commit was seen. */
     private boolean committed;
 
+    /** Set when the source has said that the attempt is open. */
+    private boolean offered;
+
+    /** Set while the attempt is open and the guest is known to run here: only the commit may follow. */
+    private boolean ahead;
+
     private MigrationTargetCore(Attempt attempt, String spec, MigrationLimits limits, MigrationPhase phase) {
         super(limits, phase);
         this.attempt = attempt;
@@ -45,7 +53,16 @@ public final class MigrationTargetCore extends MigrationCore {
 
     /** Answers an offer. */
     public static MigrationTargetCore start(PeerMessage.Offer offer, MigrationLimits limits) {
-        return new MigrationTargetCore(offer.attempt(), offer.spec(), limits, MigrationPhase.OPENING);
+        MigrationTargetCore core = new MigrationTargetCore(offer.attempt(), offer.spec(), limits, MigrationPhase.OPENING);
+        core.offered = true;
+        return core;
+    }
+
+    /** Answers a message that {@link MigrationRouting} makes a new target for. */
+    public static MigrationTargetCore answering(PeerMessage message, MigrationLimits limits) {
+        return message instanceof PeerMessage.Announce announced
+                ? new MigrationTargetCore(announced.attempt(), announced.spec(), limits, MigrationPhase.OPENING)
+                : start((PeerMessage.Offer) message, limits);
     }
 
     /** Ends an attempt that a node process that died has left behind on this host, or that the source asks about. */
@@ -66,11 +83,12 @@ public final class MigrationTargetCore extends MigrationCore {
     void begin() {
         if (recovering) {
             abortReason = "the target's node process was restarted";
+            readRecord();
         } else {
             enter(MigrationPhase.OPENING, "");
             setTimer(BEAT_TIMER, limits.beatMs());
+            read(Placement.key(vm()), true);
         }
-        readRecord();
     }
 
     // ---- the registry answers ----
@@ -79,27 +97,25 @@ public final class MigrationTargetCore extends MigrationCore {
     void onRecord(Optional<MigrationRecord> record, long revision) {
         boolean mine = record.isPresent() && record.get().attempt().equals(attempt);
         MigrationRecord.State state = mine ? record.get().state() : MigrationRecord.State.ABORTED;
+        
+        if (state == MigrationRecord.State.OPEN) {
+            openRevision = revision;
+        } else {
+            ahead = false;
+        }
         switch (phase()) {
-            case OPENING -> {
+            case PREPARING -> {
                 if (state == MigrationRecord.State.OPEN) {
-                    openRevision = revision;
-                    readPlacement();
+                    acceptIfReady();
                 } else {
-                    refuse("the attempt is not open in the registry");
+                    abort("the attempt is not open in the registry");
                 }
             }
             case RECOVERING, ABORTING, COMMITTING -> {
                 if (movesOn(record)) {
                     running();
-                    return;
-                }
-                switch (state) {
-                    case OPEN -> {
-                        openRevision = revision;
-                        proposeAbort();
-                    }
-                    case COMMITTED -> readPlacement();
-                    case ABORTED -> discardIncoming();
+                } else {
+                    settle(state);
                 }
             }
             default -> {
@@ -108,27 +124,35 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
+    private void settle(MigrationRecord.State state) {
+        switch (state) {
+            case OPEN -> withdraw();
+            case COMMITTED -> readPlacement();
+            case ABORTED -> discardIncoming();
+        }
+    }
+
     /** Whether this host, as the owner that it became by this attempt, has begun to move the VM on: so it ran here. */
     private boolean movesOn(Optional<MigrationRecord> record) {
-        return record.map(MigrationRecord::attempt)
-                .filter(next -> next.source().equals(attempt.target()))
-                .filter(next -> next.epoch() == attempt.epoch() + 1)
-                .isPresent();
+        return record.filter(next -> next.attempt().follows(attempt)).isPresent();
     }
 
     @Override
     void onPlacement(Optional<Placement> placement, long revision) {
+        boolean atSource = placement.equals(Optional.of(new Placement(attempt.source(), attempt.epoch())));
         if (phase() == MigrationPhase.OPENING) {
-            if (placement.isPresent() && placement.get().equals(new Placement(attempt.source(), attempt.epoch()))) {
+            if (atSource) {
                 placementRevision = revision;
-                enter(MigrationPhase.PREPARING, "");
-                setTimer(SILENT_TIMER, limits.peerSilentMs());
-                worker(new PrepareIncoming(attempt, spec));
+                prepare();
+            } else if (glanced()) {
+                readPlacement();
             } else {
                 refuse("VM " + attempt.vm() + " is not placed on " + attempt.source() + " at epoch " + attempt.epoch());
             }
-        } else if (placement.isPresent()
-                && placement.get().equals(new Placement(attempt.target(), attempt.epoch() + 1))) {
+        } else if (atSource && ahead) {
+            placementRevision = revision;
+            commit();
+        } else if (placement.equals(Optional.of(new Placement(attempt.target(), attempt.epoch() + 1)))) {
             committed = true;
             inspect();
         } else {
@@ -153,9 +177,35 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
-    private void proposeAbort() {
+    /** The record is read meanwhile, or even written. */
+    private void prepare() {
+        enter(MigrationPhase.PREPARING, "");
+        setTimer(SILENT_TIMER, limits.peerSilentMs());
+        worker(new PrepareIncoming(attempt, spec));
+        if (offered) {
+            readRecord();
+        }
+    }
+
+    private void commit() {
+        propose(Purpose.COMMIT, MigrationTxns.commit(attempt, openRevision, placementRevision));
+    }
+
+    private void withdraw() {
         enter(MigrationPhase.ABORTING, abortReason);
-        propose(Purpose.ABORT, MigrationTxns.abort(attempt, openRevision, attempt.target()));
+        worker(new Withdraw(attempt));
+    }
+
+    private void withdrawn(boolean tooLate) {
+        if (openRevision == 0) {
+            readRecord();
+        } else if (tooLate) {
+            ahead = true;
+            enter(MigrationPhase.COMMITTING, "");
+            readPlacement();
+        } else {
+            propose(Purpose.ABORT, MigrationTxns.abort(attempt, openRevision, attempt.target()));
+        }
     }
 
     private void refuse(String reason) {
@@ -167,7 +217,7 @@ public final class MigrationTargetCore extends MigrationCore {
     private void abort(String reason) {
         if (phase() == MigrationPhase.PREPARING || phase() == MigrationPhase.ROUNDS) {
             abortReason = reason;
-            proposeAbort();
+ withdraw();
         }
     }
 
@@ -203,18 +253,30 @@ public final class MigrationTargetCore extends MigrationCore {
     void onWorkerDone(WorkerCommand done, WorkerResult result) {
         if (done instanceof PrepareIncoming && result instanceof WorkerResult.Session opened) {
             session = opened.session();
-            enter(MigrationPhase.ROUNDS, "");
-            accept();
-            worker(new ReceiveAndHold(attempt));
-        } else if (done instanceof ReceiveAndHold) {
+            acceptIfReady();
+ } else if (done instanceof ReceiveAndHold) {
+            if (result.equals(new WorkerResult.HandedOver(true))) {
+                tell(attempt.source(), new PeerMessage.Beat(attempt, MigrationPhase.RESUMING));
+            }
             enter(MigrationPhase.COMMITTING, "");
-            propose(Purpose.COMMIT, MigrationTxns.commit(attempt, openRevision, placementRevision));
+            commit();
+        } else if (done instanceof Withdraw && result instanceof WorkerResult.HandedOver handed) {
+            withdrawn(handed.yes());
         } else if (done instanceof ResumeTarget) {
             running();
         } else if (done instanceof Inspect && result instanceof WorkerResult.Report report) {
-            inspected(report.report().kind());
+            inspected(report.report());
         } else if (done instanceof DiscardIncoming) {
             discarded();
+        }
+    }
+
+    /** Not before the attempt was seen open: an earlier core may have called it off, and a guest that comes may run. */
+    private void acceptIfReady() {
+        if (phase() == MigrationPhase.PREPARING && !session.isEmpty() && openRevision != 0) {
+            enter(MigrationPhase.ROUNDS, "");
+            accept();
+            worker(new ReceiveAndHold(attempt));
         }
     }
 
@@ -222,11 +284,17 @@ public final class MigrationTargetCore extends MigrationCore {
         tell(attempt.source(), new PeerMessage.Accepted(attempt, session));
     }
 
-    private void inspected(MachineReport.Kind kind) {
-        switch (kind) {
+    private void inspected(MachineReport report) {
+ switch (report.kind()) {
             // However often it failed: this may be the only copy left, so it is never given up.
             case HELD -> resume();
-            case RUNNING -> running();
+            case RUNNING -> {
+                if (report.attempt().equals(Optional.of(attempt))) {
+                    resume();
+                } else {
+                    running();
+                }
+            }
             case STARTED_AND_GONE -> gone(true, lostOr("the copy here was lost after it had been started"));
             case NONE -> gone(false, lostOr("the copy here was lost before it was started"));
             // A partial copy was never committed on, and a paused one is on its way to a third host.
@@ -267,7 +335,12 @@ public final class MigrationTargetCore extends MigrationCore {
     }
 
     @Override
-    void onWorkerLost(String reason, boolean waiting) {
+    void onTargetEnded() {
+ // Only a source hears that.
+ }
+
+ @Override
+ void onWorkerLost(String reason, WorkerCommand unanswered) {
         if (phase() == MigrationPhase.OPENING) {
             return;
         }
@@ -278,7 +351,10 @@ public final class MigrationTargetCore extends MigrationCore {
             case RESUMING -> inspect();
             case DISCARDING -> discarded();
             default -> {
-                // The registry's answer decides what there is to say.
+                // Else the registry's answer decides what there is to say.
+                if (unanswered instanceof Withdraw) {
+                    worker(unanswered);
+                }
             }
         }
     }
@@ -294,10 +370,22 @@ public final class MigrationTargetCore extends MigrationCore {
             return;
         }
         setTimer(SILENT_TIMER, limits.peerSilentMs());
-        if (message instanceof PeerMessage.Offer && phase() == MigrationPhase.ROUNDS) {
-            accept();
+        if (message instanceof PeerMessage.Offer) {
+            offered();
+        } else if (message instanceof PeerMessage.Ask) {
+            abort("the source has stopped sending");
         } else if (message instanceof PeerMessage.Aborted aborted) {
             abort(aborted.reason());
+        }
+    }
+
+    private void offered() {
+        if (!offered && phase() == MigrationPhase.PREPARING) {
+ readRecord();
+ }
+        offered = true;
+        if (phase() == MigrationPhase.ROUNDS) {
+            accept();
         }
     }
 

@@ -27,7 +27,7 @@ final class MigrationTxns {
                 ? new Compare.AtRevision(record, previousRevision.getAsLong())
                 : new Compare.Absent(record);
         return new Txn(
-                requestId(attempt, "open"),
+                requestId(attempt, "open/" + placementRevision + "/" + previousRevision.orElse(0)),
                 List.of(new Compare.AtRevision(Placement.key(attempt.vm()), placementRevision), previous),
                 List.of(put(attempt, MigrationRecord.State.OPEN)));
     }
@@ -35,7 +35,7 @@ final class MigrationTxns {
     /** The attempt is still open and the VM still placed as seen: the target owns it from here on. */
     static Txn commit(Attempt attempt, long openRevision, long placementRevision) {
         return new Txn(
-                requestId(attempt, "commit/" + openRevision),
+                requestId(attempt, "commit/" + openRevision + "/" + placementRevision),
                 List.of(
                         new Compare.AtRevision(MigrationRecord.key(attempt.vm()), openRevision),
                         new Compare.AtRevision(Placement.key(attempt.vm()), placementRevision)),

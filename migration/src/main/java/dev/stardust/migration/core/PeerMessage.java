@@ -7,6 +7,9 @@ package dev.stardust.migration.core;
 public sealed interface PeerMessage {
     Attempt attempt();
 
+    /** Source: an {@link Offer} is likely to follow; the target may prepare while the attempt is being opened. */
+    record Announce(Attempt attempt, String spec) implements PeerMessage {}
+
     /** Source: prepare to take the VM. {@code spec} is opaque to the cores. */
     record Offer(Attempt attempt, String spec) implements PeerMessage {}
 
@@ -16,7 +19,7 @@ public sealed interface PeerMessage {
     /** Target: will not take it. */
     record Refused(Attempt attempt, String reason) implements PeerMessage {}
 
-    /** Either: still there. */
+    /** Either: still there. A target that says {@code RESUMING} runs the guest. */
     record Beat(Attempt attempt, MigrationPhase phase) implements PeerMessage {}
 
     /** Source: what became of the guest? */

@@ -22,7 +22,8 @@ public sealed interface WorkerCommand {
 
     /**
      * Source: pause, tell {@link Event.GuestPaused}, then send last pages, disk blocks and device state, and the end
-     * mark. Answers once all was sent: that it arrived shows in the target's commit.
+     * mark. The guest is handed over with it if the target can take that. Answers once all was sent: that it arrived shows in the
+     * target's commit.
      */
     record PauseAndFinal(Attempt attempt) implements WorkerCommand {}
 
@@ -44,15 +45,24 @@ public sealed interface WorkerCommand {
      */
     record PrepareIncoming(Attempt attempt, String spec) implements WorkerCommand {}
 
-    /** Target: apply the stream to its end mark, restore the device state, fsync; the machine is then held. */
+    /**
+     * Target: apply the stream to its end mark, restore the device state, fsync; the machine is then held. One that was handed over runs
+     * at once instead, with its flushes held back. Answers {@link WorkerResult.HandedOver}.
+     */
     record ReceiveAndHold(Attempt attempt) implements WorkerCommand {}
 
     /**
      * Target: write down that the attempt's guest is started here, so that it outlives all processes of the host, and
-     * only then run the held machine under the epoch. Running already is no error.
+     * only then run the held machine under the epoch and let its flushes through. Running already is no error.
      */
     record ResumeTarget(Attempt attempt, long epoch) implements WorkerCommand {}
 
-    /** Target: destroy the copy that has the attempt's tag and was never started. Gone already is no error. */
+    /**
+     * Either: end the stream, so that no guest is handed over from now on; answers {@link WorkerResult.HandedOver}, whether one was. A source
+     * whose worker is gone says yes.
+     */
+    record Withdraw(Attempt attempt) implements WorkerCommand {}
+
+    /** Target: destroy the copy that has the attempt's tag, also one that runs ahead of the commit. Gone already is no error. */
     record DiscardIncoming(Attempt attempt) implements WorkerCommand {}
 }

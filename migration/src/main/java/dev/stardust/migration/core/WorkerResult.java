@@ -13,4 +13,7 @@ public sealed interface WorkerResult {
 
     /** What the host holds. */
     record Report(MachineReport report) implements WorkerResult {}
+
+    /** Source: whether the target may have been told to run the guest. Target: whether it runs it, and has all on stable storage. */
+    record HandedOver(boolean yes) implements WorkerResult {}
 }

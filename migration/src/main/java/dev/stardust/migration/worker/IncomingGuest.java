@@ -32,6 +32,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final MachineDisk[] volumes;
     private final List<Sync> files = new ArrayList<>();
     private final ThreadPoolExecutor syncer;
+    private boolean handedOver;
     private CompletableFuture<Void> syncing = CompletableFuture.completedFuture(null);
 
     @FunctionalInterface
@@ -79,6 +80,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                     pages(buffer, offset + StreamKind.KIND_LENGTH, length - StreamKind.KIND_LENGTH);
                 case StreamKind.LOG -> log(buffer, offset, length);
                 case StreamKind.LOG_RESET -> log.reset();
+ case StreamKind.HAND_OVER -> handedOver = true;
                 default -> throw new PageFrameException("a frame of unknown kind " + kind);
             }
         } catch (IOException e) {
@@ -123,6 +125,11 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         if (!applier.isComplete()) {
             throw new PageFrameException("the stream ended after " + applier.rounds() + " rounds, before the last one");
         }
+    }
+
+    /** Whether the source will not run the guest again unless this host says so. */
+    boolean isHandedOver() {
+        return handedOver;
     }
 
     byte[] state() {

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.worker.HostedMachine;
@@ -15,6 +16,9 @@ final class MachineMigration {
     private ReceiveSession receiving;
     private boolean ended;
 
+    /** Of the last session that sent. */
+    private CompletableFuture<Handover> sent = CompletableFuture.completedFuture(Handover.NONE);
+
     MachineMigration(HostedMachine vm, SharedTransports transports) {
         this.vm = vm;
         this.transports = transports;
@@ -25,7 +29,7 @@ final class MachineMigration {
         if (sending != null && sending.session().equals(session)) {
             return sending.started();
         }
-        CompletableFuture<Void> before = stopSending();
+        CompletableFuture<?> before = stopSending();
         sending = new SendSession(vm, session, parsed(session), transports, Path.of(aeronFolder));
         sending.start(before);
         return sending.started();
@@ -47,10 +51,21 @@ final class MachineMigration {
         return sending;
     }
 
-    synchronized CompletableFuture<Void> stopSending() {
-        CompletableFuture<Void> stopped = sending == null ? CompletableFuture.completedFuture(null) : sending.stop();
-        sending = null;
-        return stopped;
+    synchronized CompletableFuture<Handover> stopSending() {
+        if (sending != null) {
+            sent = sending.stop();
+            sending = null;
+        }
+        return sent;
+    }
+
+    synchronized CompletableFuture<Handover> stopReceiving() {
+        return receiving == null ? CompletableFuture.completedFuture(Handover.NONE) : receiving.stop();
+    }
+
+    CompletableFuture<Void> settle() {
+        ReceiveSession.holdFlushes(vm, false);
+        return CompletableFuture.completedFuture(null);
     }
 
     synchronized CompletableFuture<MigrationOps.Opened> startReceiving(MigrationOps.ReceiveStart asked) {
@@ -75,10 +90,7 @@ final class MachineMigration {
     /** Ends both directions; completes when no thread uses the machine any more. */
     synchronized CompletableFuture<Void> end() {
         ended = true;
-        CompletableFuture<Void> sent = stopSending();
-        CompletableFuture<Void> received =
-                receiving == null ? CompletableFuture.completedFuture(null) : receiving.stop();
-        return CompletableFuture.allOf(sent, received);
+        return CompletableFuture.allOf(stopSending(), stopReceiving());
     }
 
     private void requireAlive() {

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import java.util.HashMap;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
@@ -51,7 +52,7 @@ public final class MigrationOps {
     /** Source: takes {@link Known}, for the rounds that follow. */
     public static final String SEND_KNOWN = "migration.send.known";
 
-    /** Source: takes nothing; ends the session. Nothing to end is no error. Does not let the guest run. */
+    /** Source: takes nothing; ends the session, and answers {@link Handover} of it. Nothing to end is no error. Does not let the guest run. */
     public static final String SEND_STOP = "migration.send.stop";
 
     /**
@@ -61,10 +62,19 @@ public final class MigrationOps {
     public static final String RECEIVE_START = "migration.receive.start";
 
     /**
-     * Target: takes nothing; answers an empty map once the machine is the source's: memory, device state, disks and
+     * Target: takes nothing; answers {@link Handover} once the machine is the source's: memory, device state, disks and
      * serial log, the latter two on stable storage. Fails when the stream broke, or will.
      */
     public static final String RECEIVE_HOLD = "migration.receive.hold";
+
+    /** Target: takes nothing; no guest begins to run by itself after it. Answers {@link Handover}. */
+    public static final String RECEIVE_STOP = "migration.receive.stop";
+
+    /** Target: takes nothing; the guest that was handed over stays, so its flushes are answered. */
+    public static final String RECEIVE_SETTLE = "migration.receive.settle";
+
+    /** A field that the target's node adds to a session: its worker may run the guest as soon as it has it. */
+    public static final String TAKES_OVER = "takesOver";
 
     /** Does nothing, and is unknown to workers that would send a sealed stream in plain text. */
     public static final String SEALS = "migration.seals";
@@ -126,6 +136,16 @@ public final class MigrationOps {
     /** What {@link #SEND_PACE} takes. */
     public record Pace(int mibPerSecond) {}
 
+    /**
+     * What became of a guest.
+     *
+     * @param handedOver whether the source has told the target to run it; whether the target does
+     * @param broken whether the target runs it although its disks could not be put on stable storage
+     */
+    record Handover(boolean handedOver, boolean broken) {
+        static final Handover NONE = new Handover(false, false);
+    }
+
     /** The body of {@link #PAUSED_EVENT}. */
     record Paused(String vm) {}
 
@@ -135,39 +155,52 @@ public final class MigrationOps {
     /** The operations by name, for one worker. */
     public static Map<String, WorkerOp> all() {
         MigrationOps ops = new MigrationOps();
+        Map<String, WorkerOp> all = new HashMap<>(ops.ofSource());
+        all.putAll(ops.ofTarget());
+        all.put(SEALS, (args, vm, events) -> CompletableFuture.completedStage(JsonNodeFactory.instance.objectNode()));
+        return Map.copyOf(all);
+    }
+
+    private Map<String, WorkerOp> ofSource() {
         return Map.of(
-                SEALS,
-                (args, vm, events) -> CompletableFuture.completedStage(JsonNodeFactory.instance.objectNode()),
                 SEND_START,
                 (args, vm, events) -> {
                     SendStart start = fromTree(args, SendStart.class);
-                    return ops.with(vm, m -> m.startSending(given(start.aeronFolder()), given(start.session())));
+                    return with(vm, m -> m.startSending(given(start.aeronFolder()), given(start.session())));
                 },
                 SEND_ROUND,
                 (args, vm, events) -> {
                     Round round = fromTree(args, Round.class);
-                    return ops.with(vm, m -> m.sender().round(round.round(), round.slowing()));
+                    return with(vm, m -> m.sender().round(round.round(), round.slowing()));
                 },
                 SEND_PACE,
-                (args, vm, events) -> ops.with(
+                (args, vm, events) -> with(
                         vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
                 SEND_KNOWN,
-                (args, vm, events) -> ops.with(vm, m -> m.sender()
+                (args, vm, events) -> with(vm, m -> m.sender()
                         .know(Path.of(given(fromTree(args, Known.class).index())))),
                 SEND_FINAL,
                 (args, vm, events) ->
-                        ops.with(vm, m -> m.sender().finish(() -> events.emit(PAUSED_EVENT, new Paused(vm.name())))),
+                        with(vm, m -> m.sender().finish(() -> events.emit(PAUSED_EVENT, new Paused(vm.name())))),
                 SEND_STOP,
-                (args, vm, events) -> ops.with(vm, MachineMigration::stopSending),
+                (args, vm, events) -> with(vm, MachineMigration::stopSending));
+    }
+
+    private Map<String, WorkerOp> ofTarget() {
+        return Map.of(
+                RECEIVE_STOP,
+                (args, vm, events) -> with(vm, MachineMigration::stopReceiving),
+                RECEIVE_SETTLE,
+                (args, vm, events) -> with(vm, MachineMigration::settle),
                 RECEIVE_START,
                 (args, vm, events) -> {
                     ReceiveStart start = fromTree(args, ReceiveStart.class);
                     given(start.aeronFolder());
                     given(start.endpoint());
-                    return ops.with(vm, m -> m.startReceiving(start));
+                    return with(vm, m -> m.startReceiving(start));
                 },
                 RECEIVE_HOLD,
-                (args, vm, events) -> ops.with(vm, m -> m.receiver().held()));
+                (args, vm, events) -> with(vm, m -> m.receiver().held()));
     }
 
     private CompletionStage<JsonNode> with(HostedMachine vm, Function<MachineMigration, CompletionStage<?>> operation) {

@@ -1,5 +1,8 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -32,8 +35,9 @@ final class ReceiveSession {
     private final MigrationOps.ReceiveStart asked;
 
     private final CompletableFuture<MigrationOps.Opened> opened = new CompletableFuture<>();
-    private final CompletableFuture<Void> held = new CompletableFuture<>();
-    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    private final CompletableFuture<Handover> held = new CompletableFuture<>();
+    private final CompletableFuture<Handover> ended = new CompletableFuture<>();
+    private boolean started;
     private volatile StreamReceiver receiver;
     private volatile boolean stopped;
 
@@ -60,8 +64,8 @@ final class ReceiveSession {
         return opened;
     }
 
-    /** Completes when the machine holds the guest. */
-    CompletableFuture<Void> held() {
+    /** Completes when the machine holds the guest, or runs it. */
+    CompletableFuture<Handover> held() {
         return held;
     }
 
@@ -72,7 +76,7 @@ final class ReceiveSession {
     }
 
     /** Ends it. Completes, without a failure, when nothing of it is left. */
-    CompletableFuture<Void> stop() {
+    CompletableFuture<Handover> stop() {
         stopped = true;
         return ended;
     }
@@ -80,12 +84,12 @@ final class ReceiveSession {
     private void run() {
         try (SessionParts resources = new SessionParts()) {
             hold(resources);
-            if (held.complete(null)) {
+            if (held.complete(new Handover(started, false))) {
                 awaitStart();
                 mapPages();
             }
         } finally {
-            ended.complete(null);
+            ended.complete(new Handover(started, started && held.isCompletedExceptionally()));
         }
     }
 
@@ -118,14 +122,31 @@ final class ReceiveSession {
             receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
             opened.complete(new MigrationOps.Opened(Json.write(receiver.session())));
             receive(guest);
-            CompletableFuture<Void> synced = guest.sync();
-            machine.restoreState(new MachineState(guest.state()));
-            synced.join();
+            if (guest.isHandedOver()) {
+                machine.restoreState(new MachineState(guest.state()));
+                holdFlushes(vm, true);
+                started = true;
+                machine.resume().toCompletableFuture().join();
+                guest.sync().join();
+            } else {
+                CompletableFuture<Void> synced = guest.sync();
+                machine.restoreState(new MachineState(guest.state()));
+                synced.join();
+            }
         } catch (IOException | RuntimeException e) {
             fail(e);
         } catch (Error e) {
             fail(e);
             throw e;
+        }
+    }
+
+    /** Until the commit the source may have to go on from its pause: so the guest is not told before that anything here is durable. */
+    static void holdFlushes(HostedMachine vm, boolean on) {
+        for (BlockBackend disk : vm.disks()) {
+            if (disk instanceof VolumeBlockBackend volume) {
+                volume.holdFlushes(on);
+            }
         }
     }
 

@@ -1,5 +1,9 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.vm.catalog.Json;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
@@ -39,12 +43,17 @@ final class SendSession {
     /** Fewer are applied sooner than the source could hear of it. */
     private static final int AWAITED_PAGES = 512;
 
+    /** After a longer round the target is made sure of: one that has died would keep a guest that is handed to it waiting. */
+    private static final long UNHEARD_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
     private final HostedMachine vm;
     private final LocalMachine machine;
     private final String session;
     private final StreamSession stream;
     private final SharedTransports transports;
     private final Path aeronFolder;
+    private final boolean takesOver;
+    private final List<BlockBackend> replicated;
     private final ThreadPoolExecutor thread;
 
     // Used by the session's thread alone.
@@ -52,6 +61,7 @@ final class SendSession {
     private PageEncoder encoder;
     private SourceDisks disks;
     private SourceLog log;
+    private boolean handedOver;
 
     /** Pages that the target does not have, as far as is known. */
     private DirtyBitmap pending;
@@ -63,7 +73,7 @@ final class SendSession {
     private CompletableFuture<Void> started;
     private CompletableFuture<RoundStats> lastRound;
     private CompletableFuture<RoundStats> finalRound;
-    private CompletableFuture<Void> ended;
+    private CompletableFuture<Handover> ended;
     private WorkerException failure;
     private int rounds;
 
@@ -74,6 +84,10 @@ final class SendSession {
         this.stream = stream;
         this.transports = transports;
         this.aeronFolder = aeronFolder;
+        this.takesOver = Json.read(session, JsonNode.class).path(MigrationOps.TAKES_OVER).asBoolean();
+        this.replicated = vm.disks().stream()
+                .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
+                .toList();
         this.thread = SessionThreads.pool("send-" + vm.name(), 1);
     }
 
@@ -83,7 +97,7 @@ final class SendSession {
     }
 
     /** Begins once {@code before}, which does not fail, is over. */
-    synchronized void start(CompletableFuture<Void> before) {
+    synchronized void start(CompletableFuture<?> before) {
         started = submit("cannot send VM " + vm.name(), () -> {
             before.join();
             open();
@@ -138,14 +152,19 @@ final class SendSession {
     }
 
     /** Ends it, whatever it is doing. Completes, without a failure, when nothing of it is left. */
-    synchronized CompletableFuture<Void> stop() {
+    synchronized CompletableFuture<Handover> stop() {
         stopped = true;
         StreamOut now = out;
         if (now != null) {
             now.cancel();
         }
         if (ended == null) {
-            ended = CompletableFuture.runAsync(resources::close, thread);
+            ended = CompletableFuture.supplyAsync(
+                    () -> {
+                        resources.close();
+                        return new Handover(handedOver, false);
+                    },
+                    thread);
             thread.shutdown();
         }
         return ended;
@@ -210,7 +229,7 @@ final class SendSession {
         sendPending(slowing);
         RoundCounts counts = encoder.endRound(number, false);
         // A few bytes can name GiB for the target to copy: it is not to do that while the guest stands still.
-        if (counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES) {
+        if (counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES || System.nanoTime() - beganNs > UNHEARD_NS) {
             out.awaitTaken();
         }
         machine.collectDirty(pending);
@@ -227,13 +246,16 @@ final class SendSession {
         // First, since it ends what the devices and the vCPU have begun, which may write to memory and the log.
         byte[] state = machine.saveState().toCompletableFuture().join().bytes();
         // The target's log of a replicated volume goes on where this one ends.
-        for (BlockBackend disk : vm.disks()) {
-            if (disk instanceof VolumeBlockBackend volume && volume.isReplicated()) {
-                volume.flush();
-            }
+        for (BlockBackend volume : replicated) {
+            volume.flush();
         }
         sendPending(null);
         encoder.state(state);
+        // The copies of a replicated volume follow the registry, so its guest waits for the commit.
+        if (takesOver && replicated.isEmpty()) {
+            out.handOver();
+            handedOver = true;
+        }
         RoundCounts counts = encoder.endRound(number, true);
         out.finish();
         return stats(number, counts, bytesBefore, beganNs, 0);

@@ -15,6 +15,9 @@ final class StreamKind {
     /** The serial log begins anew: nothing follows. */
     static final byte LOG_RESET = 2;
 
+    /** The target may run the guest as soon as it has all of it: nothing follows. */
+    static final byte HAND_OVER = 3;
+
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;
 

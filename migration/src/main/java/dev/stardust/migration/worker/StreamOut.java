@@ -102,6 +102,12 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
     }
 
+    /** Lets the target run the guest once the last round has ended. */
+    void handOver() {
+        kind = StreamKind.HAND_OVER;
+        send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
+    }
+
     /** Waits until the target has applied all that was sent. */
     void awaitTaken() {
         long mark = sender.mark();

@@ -30,6 +30,8 @@ final class MigrationSimulationTest {
                 List.of(Effect.Outcome.MOVED, Effect.Outcome.ABORTED, Effect.Outcome.TAKEN_BACK, Effect.Outcome.LOST)) {
             assertTrue(seen.getOrDefault("finished " + outcome, 0) >= 20, "too few histories end " + outcome);
         }
+        assertTrue(seen.getOrDefault("runs ahead", 0) >= 200, "too few guests are handed over");
+        assertTrue(seen.getOrDefault("goes on from its pause", 0) >= 10, "too few guests die ahead of the commit");
         for (SimFaults.Victim victim : SimFaults.Victim.values()) {
             assertTrue(seen.getOrDefault("kill " + victim, 0) >= 200, "too few kills of a " + victim);
         }

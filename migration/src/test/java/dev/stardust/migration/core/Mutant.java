@@ -34,6 +34,32 @@ enum Mutant {
         }
     },
 
+    /** The source calls the attempt off although it has handed the guest over. */
+    SOURCE_FORGETS_THE_HANDOVER {
+        @Override
+        Event event(MigrationCore core, Event event) {
+            return core instanceof MigrationSourceCore ? withdrawnInTime(event) : event;
+        }
+    },
+
+    /** The target calls the attempt off although it runs the guest. */
+    TARGET_FORGETS_THE_HANDOVER {
+        @Override
+        Event event(MigrationCore core, Event event) {
+            return core instanceof MigrationTargetCore ? withdrawnInTime(event) : event;
+        }
+    },
+
+    /** The source takes a target that is slow for dead. */
+    SILENCE_TAKEN_FOR_DEATH {
+        @Override
+        Event event(MigrationCore core, Event event) {
+            return event instanceof Event.RegistryRead && core.phase() == MigrationPhase.COMMITTING
+                    ? new Event.TargetEnded()
+                    : event;
+        }
+    },
+
     /** The source destroys its copy at the commit, not when the target has started the guest. */
     SOURCE_DISCARDS_AT_COMMIT {
         @Override
@@ -156,6 +182,12 @@ enum Mutant {
 
     boolean trustsOlderBoots() {
         return false;
+    }
+
+    private static Event withdrawnInTime(Event event) {
+        return event instanceof Event.WorkerDone done && done.command() instanceof WorkerCommand.Withdraw
+                ? new Event.WorkerDone(done.command(), new WorkerResult.HandedOver(false))
+                : event;
     }
 
     private static boolean proposes(List<Effect> effects, String step) {

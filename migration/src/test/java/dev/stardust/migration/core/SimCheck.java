@@ -14,6 +14,9 @@ final class SimCheck {
 
     private boolean alive = true;
 
+    /** The copy that ran last. */
+    private SimMachine last;
+
     SimCheck(SimWorld world) {
         this.world = world;
     }
@@ -24,6 +27,12 @@ final class SimCheck {
      * @param killed whether the step was a kill, which alone may lose the VM
      */
     void afterStep(boolean killed) {
+        if (killed && last != null && last.aheadFrom >= 0 && !copies(Kind.RUNNING).contains(last)) {
+            // The only way back that a guest may take: it died before anything of its run was made durable.
+            version = last.aheadFrom;
+            last = null;
+            world.count("goes on from its pause");
+        }
         List<SimMachine> running = copies(Kind.RUNNING);
         require(running.size() <= 1, "more than one guest runs");
         if (!running.isEmpty()) {
@@ -32,6 +41,7 @@ final class SimCheck {
                     machine.version == version,
                     "a guest runs on memory of version " + machine.version + " though it had come to " + version);
             machine.version = ++version;
+ last = machine;
         }
         boolean recoverable = recoverable();
         require(
@@ -50,8 +60,7 @@ final class SimCheck {
             SimMachine machine = host.worker.machine;
             if (machine != null) {
                 require(
-                        host.name.equals(placement.host()) && machine.kind == Kind.RUNNING,
-                        "left behind on " + host.name + ": " + machine);
+                        host.name.equals(placement.host()) && machine.kind == Kind.RUNNING && machine.aheadFrom < 0, "left behind on " + host.name + ": " + machine);
                 require(
                         machine.epoch == placement.epoch() && machine.version == version,
                         "wrong epoch or memory: " + machine);
@@ -73,7 +82,7 @@ final class SimCheck {
     private boolean recoverable() {
         Placement placement = world.placement();
         SimMachine owned = world.worker(placement.host()).machine;
-        if (owned != null && owned.kind != Kind.INCOMING && owned.version == version) {
+        if (!copies(Kind.RUNNING).isEmpty() || (owned != null && owned.kind != Kind.INCOMING && owned.version == version)) {
             return true;
         }
         Optional<Attempt> committed = committed();

@@ -29,6 +29,10 @@ final class SimHost {
         return up;
     }
 
+    private boolean isDead() {
+        return !up && worker.machine == null;
+    }
+
     boolean hasCore() {
         return core != null;
     }
@@ -70,6 +74,10 @@ final class SimHost {
     }
 
     private void sweep() {
+        if (core instanceof MigrationSourceCore source
+                && source.attempt().filter(a -> world.hosts().get(a.target()).isDead()).isPresent()) {
+            deliver(new Event.TargetEnded());
+        }
         MachineReport local = worker.report("");
         switch (MigrationRouting.recovery(
                 name,
@@ -105,7 +113,7 @@ final class SimHost {
         switch (MigrationRouting.route(message, hasCore())) {
             case TO_CORE -> deliver(new Event.Peer(message));
             case NEW_TARGET -> {
-                begin(MigrationTargetCore.start((PeerMessage.Offer) message, world.limits));
+                begin(MigrationTargetCore.answering(message, world.limits));
             }
             case RECOVER_TARGET -> begin(MigrationTargetCore.recover(message.attempt(), world.limits));
             case DROP -> {}
@@ -139,7 +147,8 @@ final class SimHost {
 
     private void perform(Effect effect) {
         if (effect instanceof Effect.CommitTxn e) {
-            world.registry.commit(e.txn(), toThisCore());
+            int at = life;
+ world.registry.commit(e.txn(), () -> life > at + 1 || (life > at && up), toThisCore());
         } else if (effect instanceof Effect.ReadRegistry e) {
             world.registry.read(e, toThisCore());
         } else if (effect instanceof Effect.Tell e) {

@@ -14,6 +14,14 @@ final class SimMachine {
     int rounds;
     boolean finalCame;
 
+    /** Of either copy: whether the source has let the target run the guest. */
+    boolean handedOver;
+
+    /** Of an incoming copy: whether its stream was ended; where it began if it runs ahead of the commit, else -1. */
+    boolean stopped;
+
+    long aheadFrom = -1;
+
     SimMachine(MachineReport.Kind kind, Attempt tag, long epoch) {
         this.kind = kind;
         this.tag = tag;

@@ -1,5 +1,6 @@
 package dev.stardust.migration.core;
 
+import java.util.function.BooleanSupplier;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Op;
@@ -22,6 +23,9 @@ final class SimRegistry {
     private final Map<String, Event.TxnDone> answers = new HashMap<>();
     private long revision;
 
+    /** What a copy that lags may still say. */
+    private final Map<String, Entry> former = new HashMap<>();
+
     SimRegistry(SimClock clock, SimFaults faults, Mutant mutant) {
         this.clock = clock;
         this.faults = faults;
@@ -38,19 +42,20 @@ final class SimRegistry {
         entries.put(key, new Entry(key, value, old == null ? revision : old.createRevision(), revision, ""));
     }
 
-    void commit(Txn given, Consumer<Event> answer) {
+    /** @param succeeded whether the proposer has died and its node was started again */
+    void commit(Txn given, BooleanSupplier succeeded, Consumer<Event> answer) {
         Txn txn = mutant.txn(given);
         boolean silent = !healed() && clock.chance(faults.unknown);
         if (!silent) {
             clock.after(delay(), () -> {
-                Event.TxnDone done = apply(txn);
+                Event.TxnDone done = apply(txn, succeeded);
                 clock.after(clock.between(0, 5), () -> answer.accept(done));
             });
             return;
         }
         switch ((int) clock.between(0, 2)) {
-            case 0 -> clock.after(delay(), () -> apply(txn));
-            case 1 -> clock.after(delay() + clock.between(100, 4_000), () -> apply(txn));
+            case 0 -> clock.after(delay(), () -> apply(txn, succeeded));
+            case 1 -> clock.after(delay() + clock.between(100, 4_000), () -> apply(txn, succeeded));
             default -> {
                 // It never arrives.
             }
@@ -59,6 +64,11 @@ final class SimRegistry {
     }
 
     void read(Effect.ReadRegistry read, Consumer<Event> answer) {
+        if (read.glance()) {
+            Optional<Entry> seen = clock.chance(0.2) ? Optional.ofNullable(former.get(read.key())) : get(read.key());
+            clock.after(0, () -> answer.accept(new Event.RegistryRead(read.readId(), seen)));
+            return;
+        }
         if (!healed() && clock.chance(faults.unknown)) {
             clock.after(clock.between(20, 600), () -> answer.accept(new Event.RegistryReadFailed(read.readId())));
             return;
@@ -85,9 +95,13 @@ final class SimRegistry {
         return delay;
     }
 
-    private Event.TxnDone apply(Txn txn) {
+    private Event.TxnDone apply(Txn txn, BooleanSupplier succeeded) {
         if (faults.forgetful && clock.chance(0.3)) {
             answers.remove(txn.requestId());
+        }
+        if (txn.requestId().contains("/abort/") && succeeded.getAsBoolean()) {
+            // The actor makes that a condition of all transactions; the rules need it of aborts alone.
+            return new Event.TxnDone(txn.requestId(), false, revision);
         }
         return answers.computeIfAbsent(txn.requestId(), id -> {
             boolean holds = txn.when().stream().allMatch(this::holds);
@@ -97,6 +111,7 @@ final class SimRegistry {
                     throw new IllegalArgumentException("migrations only put, not " + op);
                 }
                 Entry old = entries.get(put.key());
+ former.put(put.key(), old);
                 long created = old == null ? revision : old.createRevision();
                 entries.put(put.key(), new Entry(put.key(), put.value(), created, revision, put.lease()));
             }

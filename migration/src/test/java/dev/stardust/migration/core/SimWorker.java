@@ -57,12 +57,16 @@ final class SimWorker {
     void cutPower() {
         if (world.mutant.trustsOlderBoots()) {
             started.removeAll(unsynced);
-        } else if (machine != null && (machine.kind == Kind.INCOMING || machine.kind == Kind.HELD)) {
-            started.add(machine.tag.id());
+        } else if (machine != null && isArriving()) {
+ started.add(machine.tag.id());
             assumed.add(machine.tag.id());
         }
         unsynced.clear();
         kill();
+    }
+
+    private boolean isArriving() {
+        return machine.kind == Kind.INCOMING || machine.kind == Kind.HELD || machine.aheadFrom >= 0;
     }
 
     MachineReport report(String attemptId) {
@@ -81,7 +85,8 @@ final class SimWorker {
         }
         Consumer<String> fail = reason -> answer.accept(new Event.WorkerFailed(command, reason));
         Runnable ok = () -> answer.accept(new Event.WorkerDone(command, new WorkerResult.Ok()));
-        if (world.workerFails()) {
+        Consumer<Boolean> handedOver = yes -> answer.accept(new Event.WorkerDone(command, new WorkerResult.HandedOver(yes)));
+if (world.workerFails()) {
             later(1, 30, () -> fail.accept("a fault of the simulation"));
         } else if (command instanceof WorkerCommand.Inspect c) {
             int at = life;
@@ -108,15 +113,17 @@ final class SimWorker {
         } else if (command instanceof WorkerCommand.PrepareIncoming c) {
             later(5, 300, () -> prepare(c, answer, fail));
         } else if (command instanceof WorkerCommand.ReceiveAndHold c) {
-            receive(c, ok, fail);
+            receive(c, handedOver, fail);
+        } else if (command instanceof WorkerCommand.Withdraw c) {
+            later(1, 20, () -> handedOver.accept(withdraw(c.attempt())));
         } else if (command instanceof WorkerCommand.ResumeTarget c) {
             later(0, 40, () -> resumeTarget(c, ok, fail));
         } else if (command instanceof WorkerCommand.DiscardIncoming c) {
             later(1, 20, () -> {
                 if (machine != null
                         && machine.taggedBy(c.attempt())
-                        && (machine.kind == Kind.INCOMING || machine.kind == Kind.HELD)) {
-                    machine = null;
+                        && isArriving()) {
+ machine = null;
                 }
                 ok.run();
             });
@@ -140,6 +147,7 @@ final class SimWorker {
         }
         machine.tag = c.attempt();
         machine.session = c.session();
+ machine.handedOver = false;
         roundsSent = 0;
         ok.run();
     }
@@ -168,6 +176,8 @@ final class SimWorker {
         machine.kind = Kind.PAUSED;
         answer.accept(new Event.GuestPaused());
         later(1, 60, () -> {
+            // Not to older hosts, nor with replicated volumes. The stream may break after that.
+            machine.handedOver = world.clock.chance(0.6);
             Optional<SimMachine> incoming = incoming(c.attempt());
             if (incoming.isEmpty()
                     || incoming.get().rounds != roundsSent
@@ -176,8 +186,12 @@ final class SimWorker {
                 return;
             }
             incoming.get().version = machine.version;
-            incoming.get().finalCame = true;
-            world.worker(c.attempt().target()).onFinal.run();
+            if (machine.handedOver) {
+                world.worker(c.attempt().target()).takeOver(incoming.get());
+            } else {
+                incoming.get().finalCame = true;
+                world.worker(c.attempt().target()).onFinal.run();
+            }
             // All bytes may have come though the sender never learns it.
             later(0, 30, () -> {
                 if (world.workerFails()) {
@@ -196,13 +210,33 @@ final class SimWorker {
                 && there.taggedBy(attempt)
                 && machine != null
                 && there.session.equals(machine.session)
-                && !there.broken;
+                && !there.broken && !there.stopped;
         if (connected && world.workerFails()) {
             there.broken = true;
             world.worker(attempt.target()).onBroken.accept("the stream broke");
             return Optional.empty();
         }
         return connected ? Optional.of(there) : Optional.empty();
+    }
+
+    private boolean withdraw(Attempt attempt) {
+        if (machine == null || !machine.taggedBy(attempt)) {
+            return machine == null && attempt.source().equals(host);
+        }
+        machine.stopped = true;
+        return attempt.source().equals(host) ? machine.handedOver : machine.kind == Kind.RUNNING;
+    }
+
+    /** What a worker does by itself, whatever became of its node. */
+    private void takeOver(SimMachine receiving) {
+        world.clock.after(world.clock.between(1, world.workerFails() ? 3_000 : 40), () -> {
+            if (machine == receiving && !receiving.stopped) {
+                receiving.kind = Kind.RUNNING;
+                receiving.aheadFrom = receiving.version;
+                world.count("runs ahead");
+                onFinal.run();
+            }
+        });
     }
 
     private void resumeSource(WorkerCommand.ResumeSource c, Runnable ok, Consumer<String> fail) {
@@ -226,7 +260,7 @@ final class SimWorker {
         answer.accept(new Event.WorkerDone(c, new WorkerResult.Session(machine.session)));
     }
 
-    private void receive(WorkerCommand.ReceiveAndHold c, Runnable ok, Consumer<String> fail) {
+    private void receive(WorkerCommand.ReceiveAndHold c, Consumer<Boolean> handedOver, Consumer<String> fail) {
         SimMachine receiving = machine;
         if (receiving == null || receiving.kind != Kind.INCOMING || !receiving.taggedBy(c.attempt())) {
             later(1, 5, () -> fail.accept("no incoming machine"));
@@ -234,8 +268,10 @@ final class SimWorker {
         }
         onBroken = reason -> later(1, 50, () -> fail.accept(reason));
         onFinal = () -> later(1, 40, () -> {
-            receiving.kind = Kind.HELD;
-            ok.run();
+            if (receiving.kind == Kind.INCOMING) {
+                receiving.kind = Kind.HELD;
+            }
+            handedOver.accept(receiving.kind == Kind.RUNNING);
         });
         if (receiving.finalCame) {
             onFinal.run();
@@ -243,11 +279,8 @@ final class SimWorker {
     }
 
     private void resumeTarget(WorkerCommand.ResumeTarget c, Runnable ok, Consumer<String> fail) {
-        boolean runs = machine != null && machine.kind == Kind.RUNNING && machine.epoch == c.epoch();
-        boolean held = machine != null
-                && machine.taggedBy(c.attempt())
-                && (machine.kind == Kind.HELD || machine.kind == Kind.INCOMING);
-        if (runs) {
+        boolean held = machine != null && machine.taggedBy(c.attempt());
+        if (machine != null && !held && machine.kind == Kind.RUNNING && machine.epoch == c.epoch()) {
             ok.run();
         } else if (!held) {
             fail.accept("no held machine");
@@ -258,10 +291,14 @@ final class SimWorker {
                 unsynced.add(id);
                 world.clock.after(world.clock.between(5, 100), () -> unsynced.remove(id));
             }
+            machine.aheadFrom = -1;
             later(0, 5, () -> {
                 machine.kind = Kind.RUNNING;
-                machine.epoch = c.epoch();
-                later(0, 20, ok);
+                later(0, 5, () -> {
+                    machine.tag = null;
+                    machine.epoch = c.epoch();
+                    later(0, 20, ok);
+                });
             });
         }
     }

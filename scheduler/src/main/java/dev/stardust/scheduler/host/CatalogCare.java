@@ -48,7 +48,7 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public boolean mayStart(VmRecord vm) {
-        return !isGuarded(vm) || fence.allows();
+        return (!isGuarded(vm) || fence.allows()) && !catalog.now().mayRunAhead(vm.name());
     }
 
     @Override
@@ -61,6 +61,11 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         }
         if (place != null && place.epoch() > vm.epoch() && !place.host().equals(host)) {
             throw elsewhere(vm);
+        }
+        if (catalog.now().mayRunAhead(vm.name())) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + vm.name() + " may run on the target of its migration: wait for that host, or 'stardust node rm' it");
         }
         if (!isGuarded(vm)) {
             return null;

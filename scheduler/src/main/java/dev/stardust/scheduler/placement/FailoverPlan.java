@@ -77,10 +77,7 @@ public final class FailoverPlan {
     }
 
     private static boolean isDown(Picture picture, String vm, Placement place) {
-        return !picture.living().contains(place.host())
-                && picture.find(Kind.FENCED, place.host()).orElse(false)
-                && picture.isAt(vm, place.host(), place.epoch())
-                && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
+        return picture.hasKilled(place.host(), vm) && picture.isAt(vm, place.host(), place.epoch());
     }
 
     /** Hosts on which another VM has one of its ports are the last that it goes to. */
@@ -110,7 +107,7 @@ public final class FailoverPlan {
     /** With what it begins elsewhere; without an entry if it cannot. */
     private static Step begun(Picture picture, String vm, Placement from, Instant now) {
         VmEntry entry = picture.vms().get(vm);
-        if (picture.goingTo(vm).filter(picture.living()::contains).isPresent()) {
+        if (picture.goingTo(vm).filter(picture.living()::contains).isPresent() || picture.mayRunAhead(vm)) {
             return waits(vm, from, "its migration has yet to be called off");
         }
         for (VolumeMount volume : entry.spec().extras().volumes()) {

@@ -298,6 +298,22 @@ public final class Picture {
         return booking == null || over ? Optional.empty() : Optional.of(booking.target());
     }
 
+    /** Whether the target of a migration that is not committed yet may run the VM: then no other host may. */
+    public boolean mayRunAhead(String vm) {
+        return find(Kind.MIGRATIONS, vm)
+                .filter(MoveEntry::open)
+                .map(MoveEntry::target)
+                .filter(target -> hosts().containsKey(target) && !hasKilled(target, vm))
+                .isPresent();
+    }
+
+    /** Whether a host has died, and its timers have ended what it had of a VM. */
+    public boolean hasKilled(String host, String vm) {
+        return !living().contains(host)
+                && find(Kind.FENCED, host).orElse(false)
+                && find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
+    }
+
     /** What a VM takes of a host's memory: its guest's RAM and what runs it. */
     public int costMib(VmEntry vm, String host) {
         HostEntry on = hosts().get(host);

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 /** A volume behind a virtio-blk device. */
 public final class VolumeBlockBackend implements BlockBackend {
     private static final String AWAITS = "waiting for parts of its disk that are on other hosts";
+    private static final String UNSETTLED = "waiting for the registry to commit its migration";
 
     /** How long what another host has may take to come. */
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(2);
@@ -22,6 +23,8 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Null of a disk that is on this host alone. */
     private final Outbox outbox;
+
+    private volatile boolean holdsFlushes;
 
     /** Takes the volume over: it is closed with the backend. */
     public VolumeBlockBackend(Volume volume) {
@@ -41,6 +44,11 @@ public final class VolumeBlockBackend implements BlockBackend {
     /** Whether a flush waits for other hosts. */
     public boolean isReplicated() {
         return outbox != null;
+    }
+
+    /** Whether flushes wait, since the disk is not yet this host's for good. */
+    public void holdFlushes(boolean on) {
+        holdsFlushes = on;
     }
 
     public Volume volume() {
@@ -94,6 +102,9 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public void flush() throws IOException {
+        if (holdsFlushes) {
+            throw new BackendWaitException(UNSETTLED, USUAL_NS, new IOException(UNSETTLED));
+        }
         try {
             if (outbox == null) {
                 volume.flush();
