@@ -1,5 +1,7 @@
 package dev.stardust.chaos;
 
+import java.nio.file.Files;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.fault.Extent;
@@ -40,6 +42,9 @@ class MigrationKillTest {
         kills = new MigrationKill(cluster);
         calmMs = kills.calmMs("calm");
         System.out.println("copying takes " + calmMs + " ms when nobody is killed");
+        assertTrue(
+                Files.readString(cluster.members().get(1).data().resolve("node.log")).contains("COMMITTING while its guest runs"),
+                "the guest was not handed over");
     }
 
     @AfterAll

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import dev.stardust.chaos.fault.Signal;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -83,6 +84,9 @@ class SecureClusterTest {
             String worker = there.of("web", "workerPid");
             there.type("cluster recover --yes").refused(4, "has a majority");
 
+            Signal.STOP.send( LocalCluster.nodeProcesses(first));
+            Signal.STOP.send( LocalCluster.nodeProcesses(second));
+            there.type("run --name more").refused(5, "no majority", "nothing was done");
             LocalCluster.killHost(first);
             LocalCluster.killHost(second);
             there.type("run --name more").refused(5, "no majority", "nothing was done");

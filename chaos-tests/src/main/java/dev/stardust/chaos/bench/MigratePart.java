@@ -158,8 +158,9 @@ final class MigratePart implements Callable<Integer> {
                 teardown.add(new StardustCluster(Files.createDirectory(folder.resolve("cluster")), hosts));
         System.out.println("Starting three nodes, each in its own network namespace");
         cluster.form(image);
-        System.out.println("Saving the base that clones start from");
-        cluster.saveBase();
+        System.out.println("Saving the bases that clones start from");
+        cluster.saveBase(true);
+ cluster.saveBase(false);
         all.put(
                 new StardustContender(cluster, "Stardust, plain", Known.NOTHING, true, folder.resolve("plain")),
                 rounds);
@@ -168,6 +169,7 @@ final class MigratePart implements Callable<Integer> {
                 new StardustContender(cluster, "Stardust, way back", Known.OLDER_COPY, true, folder.resolve("back")),
                 rounds);
         all.put(new StardustContender(cluster, "Stardust, idle", Known.NOTHING, false, folder.resolve("idle")), rounds);
+ all.put(new StardustContender(cluster, "Stardust, idle, clone", Known.BASE, false, folder.resolve("idle-clone")), rounds);
         all.put(
                 new StardustContender(
                         cluster, "Stardust, idle, back", Known.OLDER_COPY, false, folder.resolve("idle-back")),

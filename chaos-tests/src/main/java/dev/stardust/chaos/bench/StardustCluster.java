@@ -79,13 +79,17 @@ final class StardustCluster implements AutoCloseable {
         request.put("name", vm);
         request.put("host", member(n).name());
         if (seed == null) {
-            request.put("base", BASE);
+            request.put("base", base(busy));
         } else {
             request.put("memory", GuestSpec.MEMORY_MIB + "MiB");
             request.put("args", GuestSpec.commandLine(seed, busy));
             request.put("disks", List.of(Map.of("image", IMAGE)));
         }
         await(api().post("/vms", request), vm);
+    }
+
+    private static String base(boolean busy) {
+        return busy ? BASE : BASE + "-idle";
     }
 
     void remove(String vm) {
@@ -96,14 +100,14 @@ final class StardustCluster implements AutoCloseable {
      * Saves the base and has both hosts that VMs move between hold it: a clone has run on each. The base's guest has
      * its own seed, so that nothing of it helps the plain VMs.
      */
-    void saveBase() {
+    void saveBase(boolean busy) {
         String origin = "base-origin";
-        run(origin, 0, (long) BASE_SEED, true);
-        await(api().post("/bases", Map.of("name", BASE, "vm", origin, "when", "ready")), BASE);
+        run(origin, 0, BASE_SEED + (busy ? 0L : 1L), busy);
+        await(api().post("/bases", Map.of("name", base(busy), "vm", origin, "when", "ready")), base(busy));
         remove(origin);
         for (int n = 0; n < NODES - 1; n++) {
             String clone = "base-there-" + n;
-            run(clone, n, null, true);
+            run(clone, n, null, busy);
             remove(clone);
         }
     }

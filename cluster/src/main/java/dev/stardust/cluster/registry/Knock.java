@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.nio.ByteBuffer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -9,17 +10,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Finds out whether voters are there at all, by connecting to their ports. A host's kernel answers that also while its node elects, is
- * busy, or is of another version; nobody does where the node has ended, or the host is off or cut off.
+ * Finds out whether voters are there at all: it connects to their ports, hangs up its side and waits for any reaction. A node's network
+ * threads give one also while it elects, waits for its disk, or is of another version; none comes where it is frozen, has ended, or is cut off.
  */
 final class Knock {
-    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /** Between two tries at a port that refuses: a server may be starting anew. */
     private static final long AGAIN_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final String address;
     private SocketChannel channel;
+    private boolean knocked;
+    private boolean answered;
     private long nextNs = System.nanoTime();
 
     private Knock(String address) {
@@ -56,7 +59,14 @@ final class Knock {
                 channel.connect(new InetSocketAddress(
                         address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))));
             }
-            return channel != null && channel.finishConnect();
+            if (!answered && channel != null && channel.finishConnect()) {
+                if (!knocked) {
+                    channel.shutdownOutput();
+                    knocked = true;
+                }
+                answered = channel.read(ByteBuffer.allocate(1)) != 0;
+            }
+            return answered;
         } catch (IOException | UnresolvedAddressException e) {
             hangUp();
             nextNs = System.nanoTime() + AGAIN_NS;
@@ -73,5 +83,6 @@ final class Knock {
             // Nothing was sent that could be lost.
         }
         channel = null;
-    }
+ knocked = false;
+ }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.util.Optional;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -11,7 +12,7 @@ final class MajorityCheck {
     private static final long READ_MS = 200;
 
     /** Long enough for a first packet that was lost to be sent again. */
-    private static final long KNOCK_MS = 1_300;
+    private static final long KNOCK_MS = 1_800;
 
     /** Requests that come in a burst share an answer. */
     private static final long GOOD_FOR_NS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -41,17 +42,23 @@ final class MajorityCheck {
             return true;
         }
         int needed = voters.size() / 2 + 1 - (voters.size() - others.size());
-        // With the time of a whole attempt: one that runs out drops the connection that other calls are on.
-        CompletableFuture<Boolean> read = caller.read(RaftProperty.ATTEMPT_MS, "looking for a majority")
-                .handle((answer, failure) -> failure == null);
-        boolean reached = read.copy()
-                        .completeOnTimeout(false, READ_MS, TimeUnit.MILLISECONDS)
-                        .join()
-                || Knock.isAnswered(others, needed, KNOCK_MS)
-                || read.getNow(false);
+        // A leader answers its own reads without a word to others while it has committed nothing new.
+        boolean leads = host.leader().equals(Optional.of(host.selfId()));
+        boolean reached = leads ? Knock.isAnswered(others, needed, KNOCK_MS) : readsOrKnocks(others, needed);
         if (reached) {
             reachedUntilNs = System.nanoTime() + GOOD_FOR_NS;
         }
         return reached;
+    }
+
+    private boolean readsOrKnocks(List<String> others, int needed) {
+        // With the time of a whole attempt: one that runs out drops the connection that other calls are on.
+        CompletableFuture<Boolean> read = caller.read(RaftProperty.ATTEMPT_MS, "looking for a majority")
+                .handle((answer, failure) -> failure == null);
+        return read.copy()
+                        .completeOnTimeout(false, READ_MS, TimeUnit.MILLISECONDS)
+                        .join()
+                || Knock.isAnswered(others, needed, KNOCK_MS)
+                || read.getNow(false);
     }
 }

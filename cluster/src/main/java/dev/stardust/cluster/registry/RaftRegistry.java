@@ -226,7 +226,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     /**
      * Whether a majority of the voters can be reached, as it can during an election and on busy machines. Blocks for as long as a read
-     * takes, and for a second and a half if there is none.
+     * takes, and for two seconds if there is none.
      */
     public boolean reachesMajority() {
         return majority.isReached();

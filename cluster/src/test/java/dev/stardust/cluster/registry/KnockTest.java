@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import java.net.Socket;
+import java.util.stream.Stream;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,12 +22,31 @@ class KnockTest {
         return new ServerSocket(port, 8, InetAddress.getLoopbackAddress());
     }
 
+    /** Takes connections as a node does that lives, until the port is closed. */
+    private static ServerSocket serving(int port) throws IOException {
+        ServerSocket server = listening(port);
+        new Thread(() -> {
+                    while (!server.isClosed()) {
+                        try (Socket taken = server.accept()) {
+                            taken.getInputStream().readAllBytes();
+                        } catch (IOException e) {
+                            // The loop's condition tells whether that is the end.
+                        }
+                    }
+                })
+                .start();
+        return server;
+    }
+
     @Test
-    void aVoterThatIsTooBusyToAcceptIsThereAndOneThatHasEndedIsNot() throws IOException {
-        try (ServerSocket busy = listening(0)) {
-            List<String> voters = List.of("127.0.0.1:" + TestPeers.freePort(), "127.0.0.1:" + busy.getLocalPort());
+    void aVoterThatReactsIsThereAndOneThatIsFrozenOrHasEndedIsNot() throws IOException {
+        try (ServerSocket living = serving(0);
+                ServerSocket frozen = listening(0)) {
+            List<String> voters = Stream.of(TestPeers.freePort(), frozen.getLocalPort(), living.getLocalPort())
+                    .map(port -> "127.0.0.1:" + port)
+                    .toList();
             assertTrue(Knock.isAnswered(voters, 1, PATIENT_MS));
-            assertFalse(Knock.isAnswered(voters, 2, 50));
+            assertFalse(Knock.isAnswered(voters, 2, 200));
         }
     }
 
@@ -35,7 +56,7 @@ class KnockTest {
         CompletableFuture<Boolean> answered =
                 CompletableFuture.supplyAsync(() -> Knock.isAnswered(List.of("127.0.0.1:" + port), 1, PATIENT_MS));
         assertThrows(TimeoutException.class, () -> answered.get(50, TimeUnit.MILLISECONDS));
-        try (ServerSocket back = listening(port)) {
+        try (ServerSocket back = serving(port)) {
             assertTrue(answered.get(), back::toString);
         }
     }

@@ -255,10 +255,11 @@ public final class MigrationTargetCore extends MigrationCore {
             session = opened.session();
             acceptIfReady();
  } else if (done instanceof ReceiveAndHold) {
-            if (result.equals(new WorkerResult.HandedOver(true))) {
+            boolean runs = result.equals(new WorkerResult.HandedOver(true));
+            if (runs) {
                 tell(attempt.source(), new PeerMessage.Beat(attempt, MigrationPhase.RESUMING));
             }
-            enter(MigrationPhase.COMMITTING, "");
+            enter(MigrationPhase.COMMITTING, runs ? "while its guest runs" : "");
             commit();
         } else if (done instanceof Withdraw && result instanceof WorkerResult.HandedOver handed) {
             withdrawn(handed.yes());

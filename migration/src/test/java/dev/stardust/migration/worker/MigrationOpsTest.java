@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import static dev.stardust.migration.worker.TestHost.LIMIT_S;
 import static dev.stardust.migration.worker.TestHost.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -182,6 +183,37 @@ class MigrationOpsTest {
     }
 
     @Test
+    void aGuestThatIsHandedOverRunsByItselfAndItsFlushesWaitUntilItIsSettled() throws Exception {
+        Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
+        await(guest.machine().resume());
+        beatsAfter(guest, 3);
+        Guest target = right.create(null, MEMORY_MIB, BUSY, null);
+        String session = Json.read(session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)), ObjectNode.class)
+                .put(MigrationOps.TAKES_OVER, true)
+                .toString();
+        guest.ask(MigrationOps.SEND_START, new MigrationOps.SendStart(left.aeronFolder(), session));
+        guest.ask(MigrationOps.SEND_ROUND, new MigrationOps.Round(1));
+        guest.ask(MigrationOps.SEND_FINAL, NOTHING);
+
+        assertTrue(isHandedOver(target, MigrationOps.RECEIVE_HOLD));
+        until("a flush waits", () -> await(target.machine().status()).reason().contains("to commit its migration"));
+        assertEquals(Phase.RUNNING, await(target.machine().status()).phase());
+        for (int asked = 0; asked < 2; asked++) {
+            assertTrue(isHandedOver(guest, MigrationOps.SEND_STOP));
+            assertTrue(isHandedOver(target, MigrationOps.RECEIVE_STOP));
+        }
+
+        target.ask(MigrationOps.RECEIVE_SETTLE, NOTHING);
+        until("no flush waits", () -> await(target.machine().status()).reason().isEmpty());
+        beatsAfter(target, target.beats().size() + 4);
+        soundAndContiguous(target);
+    }
+
+    private static boolean isHandedOver(Guest guest, String operation) throws Exception {
+        return guest.ask(operation, NOTHING).required("handedOver").asBoolean();
+    }
+
+    @Test
     void machinesDestroyedInTheMiddleLeaveNoThreads() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
@@ -241,8 +273,11 @@ class MigrationOpsTest {
         assertEquals(last, guest.ask(MigrationOps.SEND_FINAL, NOTHING));
         assertEquals(2, last.path("round").asInt());
         assertRefused("which was the last", guest, MigrationOps.SEND_ROUND, new MigrationOps.Round(3));
-        target.ask(MigrationOps.RECEIVE_HOLD, NOTHING);
-        target.ask(MigrationOps.RECEIVE_HOLD, NOTHING);
+        assertFalse(isHandedOver(target, MigrationOps.RECEIVE_HOLD), "its session did not offer that");
+        assertFalse(isHandedOver(target, MigrationOps.RECEIVE_HOLD));
+        assertFalse(isHandedOver(guest, MigrationOps.SEND_STOP));
+        assertFalse(isHandedOver(target, MigrationOps.RECEIVE_STOP));
+        assertEquals(Phase.PAUSED, await(target.machine().status()).phase());
         guest.destroy();
         await(target.machine().resume());
         beatsAfter(target, 5);

@@ -1,0 +1,166 @@
+package dev.stardust.migration.actor;
+
+import org.apache.pekko.actor.typed.ActorRef;
+import org.junit.jupiter.api.AfterEach;
+import dev.stardust.migration.core.Attempt;
+import org.junit.jupiter.api.BeforeEach;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import com.typesafe.config.ConfigFactory;
+import java.util.function.Consumer;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.time.Duration;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.vm.catalog.HostEntry;
+import java.util.List;
+import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.cluster.registry.Op;
+import java.util.Optional;
+import java.util.OptionalLong;
+import dev.stardust.migration.core.PeerMessage;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.migration.core.RoundStats;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.registry.TxnResult;
+import java.util.UUID;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.migration.core.WorkerCommand;
+import dev.stardust.migration.core.WorkerResult;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import dev.stardust.vm.catalog.Kind;
+import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes;
+/** What the actor adds to the cores, on the registry's real state. The other host is a probe. */
+final class MigrationsTest {
+    private static final Attempt ATTEMPT = new Attempt("m1", "web", "a", "b", 1);
+    private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+    /** The commit is waited for hardly at all, everything else for long. */
+    private static final MigrationLimits LIMITS =
+            new MigrationLimits(500, 500, 60_000, 60_000, 50, 20, 20, 20, 60_000, 5, 3, 8, 1_000);
+
+    private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.empty());
+    private final TestProbe<Migrations.Command> target = kit.createTestProbe();
+    private final OneVoter registry = new OneVoter();
+    private final List<WorkerCommand> commands = new CopyOnWriteArrayList<>();
+    private ActorRef<Migrations.Command> source;
+
+    @BeforeEach
+    void handOverToASilentTarget() {
+        registry.write(entering("a"), entering("b"), Kind.PLACEMENTS.put("web", new Placement("a", 1)));
+        source = kit.spawn(Migrations.create("a", registry, this::work, host -> target.ref(), Set::of, LIMITS));
+        source.tell(new Migrations.Migrate(ATTEMPT, "{}", kit.system().ignoreRef()));
+        await("offer");
+        source.tell(PeerWire.of(new PeerMessage.Accepted(ATTEMPT, "session")));
+        await("ask");
+    }
+
+    @AfterEach
+    void end() {
+        kit.shutdownTestKit();
+    }
+
+    @Test
+    void aGuestThatWasHandedOverGoesOnAtItsSourceOnlyOnceItsTargetIsRemoved() {
+        source.tell(new Migrations.Cancel("web", kit.system().ignoreRef()));
+        for (int asked = 0; asked < 10; asked++) {
+            await("ask");
+        }
+        assertEquals(new WorkerCommand.Withdraw(ATTEMPT), commands.get(commands.size() - 1));
+        assertTrue(Picture.of(registry.now()).mayRunAhead("web"));
+
+        registry.write(Kind.HOSTS.delete("b"));
+        await("aborted");
+        assertEquals(new WorkerCommand.ResumeSource(ATTEMPT, 1), commands.get(commands.size() - 1));
+        assertEquals(Optional.empty(), Picture.of(registry.now()).goingTo("web"));
+    }
+
+    @Test
+    void whatANodeProcessHasProposedDoesNotApplyAfterItsSuccessorHasEntered() {
+        Txn open = registry.proposed.get(0);
+        RegistryState again = applied(registry.before, List.of(entering("a")));
+        assertTrue(registry.before.apply(1, Long.MAX_VALUE, open).result().applied());
+        assertFalse(again.apply(1, Long.MAX_VALUE, open).result().applied());
+    }
+
+    private CompletionStage<WorkerResult> work(WorkerCommand command) {
+        commands.add(command);
+        return CompletableFuture.completedStage(
+                command instanceof WorkerCommand.Round
+                        ? new WorkerResult.Round(new RoundStats(1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0))
+                        : command instanceof WorkerCommand.Withdraw
+                                ? new WorkerResult.HandedOver(true)
+                                : new WorkerResult.Ok());
+    }
+
+    private void await(String kind) {
+        target.fishForMessage(
+                PATIENCE,
+                told -> ((PeerWire) told).kind().equals(kind)
+                        ? FishingOutcomes.complete()
+                        : FishingOutcomes.continueAndIgnore());
+    }
+
+    private static Op entering(String host) {
+        return Kind.HOSTS.put(host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
+    }
+
+    private static RegistryState applied(RegistryState state, List<Op> ops) {
+        return state.apply(1, state.index() + 1, new Txn(UUID.randomUUID().toString(), List.of(), ops)).state();
+    }
+
+    private static final class OneVoter implements Registry {
+        final List<Txn> proposed = new CopyOnWriteArrayList<>();
+
+        /** The state that the first proposal met. */
+        volatile RegistryState before;
+
+        private RegistryState state = RegistryState.EMPTY;
+
+        synchronized void write(Op... ops) {
+            state = applied(state, List.of(ops));
+        }
+
+        @Override
+        public synchronized CompletionStage<TxnResult> commit(Txn txn) {
+            before = proposed.isEmpty() ? state : before;
+            proposed.add(txn);
+            RegistryState.Applied applied = state.apply(1, state.index() + 1, txn);
+            state = applied.state();
+            return CompletableFuture.completedStage(applied.result());
+        }
+
+        @Override
+        public CompletionStage<RegistryState> current() {
+            return CompletableFuture.completedStage(now());
+        }
+
+        @Override
+        public synchronized RegistryState now() {
+            return state;
+        }
+
+        @Override
+        public OptionalLong leaderTerm() {
+            return OptionalLong.of(1);
+        }
+
+        @Override
+        public Optional<String> leader() {
+            return Optional.of("a");
+        }
+
+        @Override
+        public Watch watch(Consumer<List<WatchEvent>> listener) {
+            throw new UnsupportedOperationException("migrations watch nothing");
+        }
+    }
+}

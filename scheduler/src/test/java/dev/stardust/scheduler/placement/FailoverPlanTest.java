@@ -1,0 +1,63 @@
+package dev.stardust.scheduler.placement;
+
+import java.util.ArrayList;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.vm.catalog.HostEntry;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Rules;
+import org.junit.jupiter.api.Test;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.VmEntry;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import dev.stardust.vm.catalog.Kind;
+final class FailoverPlanTest {
+    private static final Placement PLACE = new Placement("source", 1);
+
+    /** The VM's host has died amid a migration; {@code target} tells what became of the other. */
+    private static String heir(Op... target) {
+        ResolvedSpec spec = new ResolvedSpec(
+                "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
+        Rules always = new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+        List<Op> ops = new ArrayList<>(List.of(
+                host("source"),
+                Kind.FENCED.put("source", true),
+                host("third"),
+                Kind.ALIVE.put("third", "boot"),
+                Kind.VMS.put("web", new VmEntry(spec, "", "", null, null, null, null, null, null, null, always)),
+                Kind.PLACEMENTS.put("web", PLACE),
+                Kind.GUARDS.put("web", new GuardEntry(PLACE, false)),
+                Kind.MIGRATIONS.put("web", new MoveEntry("m1", "target", "open"))));
+        ops.addAll(List.of(target));
+        RegistryState state = RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state();
+        return FailoverPlan.of(Picture.of(state), Instant.EPOCH).get(0).to();
+    }
+
+    private static Op host(String name) {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL));
+    }
+
+    @Test
+    void aVmWaitsWhileTheTargetOfItsMigrationMayRunIt() {
+        assertEquals("", heir(host("target"), Kind.ALIVE.put("target", "boot"), Kind.FENCED.put("target", true)));
+        assertEquals("", heir(host("target"), Kind.FENCED.put("target", false)), "no timer has ended its worker");
+    }
+
+    @Test
+    void aVmIsStartedElsewhereOnceThatTargetIsFencedOrRemoved() {
+        assertEquals("third", heir(host("target"), Kind.FENCED.put("target", true)));
+        assertEquals("third", heir());
+    }
+}
