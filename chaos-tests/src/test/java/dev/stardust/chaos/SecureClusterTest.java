@@ -1,6 +1,5 @@
 package dev.stardust.chaos;
 
-import dev.stardust.chaos.fault.Signal;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -79,13 +78,17 @@ class SecureClusterTest {
             there.type(join + " --token " + expired).refused(6, "expired");
             there.type(join + " --token " + foreign).refused(6, "another cluster");
             there.out(join + " --token " + operator.out("cluster token").strip());
+            operator.out("run --name gone --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
             operator.out("cluster backup " + folder.resolve("backup"));
+            operator.out("rm --force gone");
+            operator.type("cluster backup " + first.data().resolve("token")).refused(2, "is no backup");
+            operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data()).refused(4, "runs");
             operator.out("migrate web --to node-3");
             String worker = there.of("web", "workerPid");
             there.type("cluster recover --yes").refused(4, "has a majority");
 
-            Signal.STOP.send( LocalCluster.nodeProcesses(first));
-            Signal.STOP.send( LocalCluster.nodeProcesses(second));
+            Operator.signal("STOP",  LocalCluster.nodeProcesses(first));
+            Operator.signal("STOP",  LocalCluster.nodeProcesses(second));
             there.type("run --name more").refused(5, "no majority", "nothing was done");
             LocalCluster.killHost(first);
             LocalCluster.killHost(second);
@@ -100,6 +103,8 @@ class SecureClusterTest {
             nodes.start(first);
             there.await("/cluster", "alive", "2");
             there.out("cluster restore --yes " + folder.resolve("backup"));
+            operator.await("/vms/gone", "state", "failed");
+            assertEquals("it was never started here", operator.of("gone", "reason"), "and no restart follows");
             for (String vm : List.of("web", "later")) {
                 operator.await("/vms/" + vm, "state", "running");
             }

@@ -89,6 +89,8 @@ class UpkeepTest {
         assertEquals("ended", operator.of("once", "state"));
         assertTrue(operator.out("events again")
                 .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*request stop VM again, by \\S*127.0.0.1.*"));
+        String other = operator.of("once", "host").equals("node-1") ? "node-2" : "node-1";
+        operator.type("migrate once --to " + other).refused(4, "is ended", "only a running VM");
         operator.out("deployment rm lives");
     }
 
@@ -141,6 +143,21 @@ class UpkeepTest {
         assertTrue(told.contains("its guest slowed by"), told);
         works("busy", "node-2");
         operator.out("deployment rm --force busy");
+    }
+
+    @Test
+    void theMigrationOfAGuestThatEndsOnTheWayIsCalledOff() throws Exception {
+        operator.with(
+                        "deploy",
+                        file("brief", "", "name: brief, placement: {prefer: {rack: node-1}}, args: fill_mib=24 random_pct=100 seed=9 disk_read=0 hb_ms=100 run_s=4"))
+                .ok();
+        works("brief", "node-1");
+        Cli.Answer answer = operator.type("migrate brief --to node-2 --bandwidth 1MiB/s");
+        // On a busy machine it may have ended before.
+        assertTrue(answer.err().matches("(?s).*(was not moved|only a running VM).*"), answer::toString);
+        operator.await("/vms/brief", "state", "ended");
+        operator.type("migrate brief --to node-2").refused(4, "only a running VM");
+        operator.out("deployment rm brief");
     }
 
     private static long sent(String vm, String to) throws Exception {

@@ -33,8 +33,8 @@ enum Blow {
                 case DEAFENED -> block(place, List.of("input"));
                 case NODE_KILLED -> LocalCluster.killNode(host);
                 case HOST_KILLED -> LocalCluster.killHost(host);
-                case NODE_FROZEN -> Signal.STOP.send( LocalCluster.nodeProcesses(host));
-                case HOST_FROZEN -> Signal.STOP.send( all(host));
+                case NODE_FROZEN -> signal("STOP", LocalCluster.nodeProcesses(host));
+                case HOST_FROZEN -> signal("STOP", all(host));
             }
         }
     }
@@ -44,7 +44,7 @@ enum Blow {
         switch (this) {
             case CUT_OFF, DEAFENED, FLAPPING -> block(place, List.of());
             case NODE_KILLED, HOST_KILLED -> nodes.start(host);
-            case NODE_FROZEN, HOST_FROZEN -> Signal.CONT.send( all(host));
+            case NODE_FROZEN, HOST_FROZEN -> signal("CONT", all(host));
         }
     }
 
@@ -53,7 +53,10 @@ enum Blow {
                 .toList();
     }
 
-    
+    private static void signal(String name, List<ProcessTable.Found> processes) {
+        processes.forEach(
+                process -> External.run(TIMEOUT_S, List.of("kill", "-" + name, Long.toString(process.pid()))));
+    }
 
     private static void block(Network.Namespace place, List<String> hooks) {
         String rules = hooks.stream()

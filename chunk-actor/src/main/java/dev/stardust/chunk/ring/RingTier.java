@@ -1,5 +1,9 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.manifest.DiskData;
+import dev.stardust.chunk.manifest.ImageImporter;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.manifest.Manifest;
@@ -91,6 +95,15 @@ public final class RingTier implements ChunkTier {
     /** Writes what a manifest describes into a file, which is there whole or not at all; blocks. */
     public void copy(ChunkId root, Path target) throws IOException {
         PageRuns.materialise(whole(root), this, target);
+    }
+
+    /** Puts a file's bytes into the ring, durably, and gives the root of their manifest; blocks. */
+    public ChunkId keep(Path file) throws IOException {
+        try (DiskData data = RawFile.ofFile(file)) {
+            ChunkId root = new ImageImporter(this).importImage(data, false, Progress.NONE).root();
+            sync();
+            return root;
+        }
     }
 
     @Override

@@ -82,6 +82,6 @@ public final class LeaseExpirerCore {
                 List.of(
                         new Compare.InTerm(term.getAsLong()),
                         new Compare.LeaseAtRevision(lease.lease(), lease.renewRevision())),
-                List.of(new Op.LeaseEnd(lease.lease(), "not renewed for " + lease.ttlMs() + " + " + marginMs + " ms")));
+                List.of(new Op.LeaseEnd(lease.lease(), "not renewed for " + (lease.ttlMs() + marginMs) + " ms")));
     }
 }

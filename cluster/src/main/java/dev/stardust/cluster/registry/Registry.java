@@ -20,7 +20,8 @@ public interface Registry {
     CompletionStage<TxnResult> commit(Txn txn);
 
     /**
-     * What there is, linearizable: all that was committed before the call. This node's watches have been told of it when
+     * What there is: all that was committed before the call, unless the leader that answers was deposed seconds ago and has not heard of it. So
+     * what is decided by it is written on condition. This node's watches have been told of it when
      * the stage completes.
      */
     CompletionStage<RegistryState> current();

@@ -38,7 +38,7 @@ class LeaseExpirerCoreTest {
                 List.of(new Compare.InTerm(3), new Compare.LeaseAtRevision("a", 7)),
                 ends.get(0).when());
         assertEquals(
-                List.of(new Op.LeaseEnd("a", "not renewed for 1000 + 100 ms")),
+                List.of(new Op.LeaseEnd("a", "not renewed for 1100 ms")),
                 ends.get(0).then());
     }
 

@@ -1,5 +1,7 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.worker.MachineInfo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
@@ -78,11 +80,21 @@ public final class HostDriver implements WorkerDriver {
 
     @Override
     public CompletionStage<String> offered(String vm, String spec) {
-        return vmHost.find(vm)
+        return lookup(vm)
+                .thenAccept(kept -> kept.ifPresent(HostDriver::requireRunning))
+                .thenCompose(runs -> vmHost.find(vm))
                 .thenApply(record -> record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class)))
                 .thenApply(vmHost::made)
                 .thenCompose(is -> volumes.map(moving -> moving.offered(is))
                         .orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
+    }
+
+    private static void requireRunning(VmRecord vm) {
+        if (vm.state() != VmState.RUNNING) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + vm.name() + " is " + vm.state().label() + ": only a running VM can be migrated");
+        }
     }
 
     @Override
@@ -265,8 +277,7 @@ public final class HostDriver implements WorkerDriver {
         Attempt attempt = command.attempt();
         Optional<RemoteMachine> found = workers.machine(attempt.vm());
         if (found.isEmpty()) {
-            return CompletableFuture.failedFuture(
-                    new IllegalStateException("the machine of VM " + attempt.vm() + " is gone from this host"));
+            return restsHere(command);
         }
         RemoteMachine machine = found.get();
         return machine.request(MigrationOps.SEND_STOP, Map.of(), QUICK)
@@ -282,6 +293,17 @@ public final class HostDriver implements WorkerDriver {
                             .thenCompose(runs -> stepIfApplies(
                                     attempt.vm(), new VmEvent.OutgoingAborted("the migration did not happen"), back));
                 })
+                .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    /** Its guest has ended meanwhile, or the VM was removed. */
+    private CompletionStage<WorkerResult> restsHere(WorkerCommand.ResumeSource command) {
+        return lookup(command.attempt().vm())
+                .thenCompose(record -> record.filter(kept -> kept.epoch() < command.epoch())
+                        .map(kept -> kept.at(command.epoch()))
+                        .map(back -> vmHost.save(back)
+                                .thenCompose(saved -> stepIfApplies(back.name(), new VmEvent.MachineFailed("its machine is gone"), back)))
+                        .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .thenApply(done -> new WorkerResult.Ok());
     }
 

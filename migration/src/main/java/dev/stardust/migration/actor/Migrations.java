@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Compare;
 import java.util.stream.Stream;
 import dev.stardust.cluster.registry.Txn;
@@ -199,7 +200,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> onOffered(Offered m) {
         Attempt attempt = m.order().attempt();
         if (m.failure() != null) {
-            m.order().replyTo().tell(new Answer(ErrorCode.INTERNAL, Causes.text(m.failure())));
+            ErrorCode code = Causes.of(m.failure()) instanceof ClusterException e ? e.code() : ErrorCode.INTERNAL;
+            m.order().replyTo().tell(new Answer(code, Causes.text(m.failure())));
             return this;
         }
         if (runs.containsKey(attempt.vm())) {

@@ -81,14 +81,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         if (files.isEmpty() || KnownPages.write(files, Blake3::hashPages, index) == 0) {
             return NONE;
         }
-        RingTier chunks = ring.get();
-        try (DiskData data = RawFile.ofFile(index)) {
-            ChunkId root = new ImageImporter(chunks)
-                    .importImage(data, false, Progress.NONE)
-                    .root();
-            chunks.sync();
-            return new Offer(files.stream().map(Path::toString).toList(), root.hex());
-        }
+        return new Offer(files.stream().map(Path::toString).toList(), ring.get().keep(index).hex());
     }
 
     /** Source: tells a worker that has begun to send what the session says of the target's pages. */

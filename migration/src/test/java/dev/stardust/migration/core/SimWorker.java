@@ -240,7 +240,11 @@ if (world.workerFails()) {
     }
 
     private void resumeSource(WorkerCommand.ResumeSource c, Runnable ok, Consumer<String> fail) {
-        if (machine == null || (machine.kind != Kind.PAUSED && machine.kind != Kind.RUNNING)) {
+        if (machine == null) {
+            ok.run();
+            return;
+        }
+        if (machine.kind != Kind.PAUSED && machine.kind != Kind.RUNNING) {
             fail.accept("no machine to resume");
             return;
         }

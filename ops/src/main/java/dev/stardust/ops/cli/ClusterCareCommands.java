@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import java.util.Arrays;
+import java.nio.channels.FileChannel;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.StandardOpenOption;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
@@ -18,6 +23,8 @@ import picocli.CommandLine.Spec;
 
 /** What {@code stardust cluster} does for encryption, and after a disaster. */
 final class ClusterCareCommands {
+    private static final String LOST_TO_A_BACKUP = "lost: images, snapshots and settings that are newer; VMs on these hosts stay";
+
     private ClusterCareCommands() {}
 
     @Command(
@@ -84,10 +91,22 @@ final class ClusterCareCommands {
 
         @Override
         public Integer call() throws IOException {
+            if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isOne(file))) {
+                throw new CliException(
+                        CliException.USAGE, file + " is no backup, and only one of those is replaced: name another file");
+            }
             Clusters.Backup backup = node.client().ask(Clusters.BACKUP, null);
             write(file, backup);
             System.out.println(file + ": revision " + backup.revision() + " of cluster " + backup.cluster());
             return 0;
+        }
+
+        /** By its first bytes. */
+        static boolean isOne(Path file) throws IOException {
+            byte[] kind = Clusters.Backup.KIND.getBytes(StandardCharsets.US_ASCII);
+            try (InputStream in = Files.newInputStream(file)) {
+                return Arrays.equals(kind, in.readNBytes(kind.length));
+            }
         }
 
         /** It has the environments of VMs, so it is nobody else's from its first byte on. */
@@ -130,7 +149,7 @@ final class ClusterCareCommands {
             System.out.println(
                     backup == null
                             ? "lost: the last changes, if only hosts that are away had heard of them"
-                            : "lost: images, snapshots and settings that are newer; VMs on these hosts stay");
+                            : LOST_TO_A_BACKUP);
             if (!plan.away().isEmpty()) {
                 System.out.println("dead from then on: " + String.join(", ", plan.away())
                         + "; BE SURE THAT THESE ARE OFF, or VMs may run twice");
@@ -181,6 +200,9 @@ final class ClusterCareCommands {
             if (!Files.isRegularFile(file)) {
                 throw new CliException(CliException.NOT_FOUND, "there is no file " + file);
             }
+            if (!Backup.isOne(file)) {
+                throw new CliException(CliException.REFUSED, file + " is nothing that 'stardust cluster backup' has written");
+            }
             Clusters.Backup backup =
                     SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class);
             if (data == null) {
@@ -189,12 +211,25 @@ final class ClusterCareCommands {
             if (!Files.exists(data.resolve("id.json"))) {
                 throw new CliException(CliException.NOT_FOUND, data + " is no data folder of a node");
             }
+            requireNoNode();
+            Path pending = data.resolve(Clusters.Backup.PENDING);
             if (!dryRun) {
-                Backup.write(data.resolve(Clusters.Backup.PENDING), backup);
+                Backup.write(pending, backup);
             }
             System.out.println("the node of " + data + (dryRun ? " would restore" : " restores") + " the backup of "
-                    + backup.made() + " at its next start");
+                    + backup.made() + " at its next start, for the whole cluster");
+            System.out.println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto call that off, delete " + pending));
             return 0;
+        }
+
+        /** It would restore the file at some later start, when nobody thinks of it any more. */
+        private void requireNoNode() throws IOException {
+            try (FileChannel lock = FileChannel.open(data.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                if (lock.tryLock() == null) {
+                    throw new CliException(
+                            CliException.CONFLICT, "the node of " + data + " runs: leave --data out, and it restores the backup now");
+                }
+            }
         }
     }
 }

@@ -84,12 +84,9 @@ final class DeployCommand implements Callable<Integer> {
     private int follow(ApiClient client, JsonNode job) {
         PrintWriter out = spec.commandLine().getOut();
         Plan result = ApiClient.read(
-                Jobs.await(
-                        client,
-                        job,
-                        "deploy",
-                        new JobNews(spec.commandLine().getErr()),
-                        state -> detach && state.path("result").has("changes")),
+                Interruption.noting(
+                        "the deployment goes on: 'stardust ps' shows how far it is",
+                        () -> Jobs.await(client, job, "deploy", new JobNews(spec.commandLine().getErr()), state -> detach && state.path("result").has("changes"))),
                 Plan.class);
         output.print(out, result, o -> (detach ? changes(result) : PsCommand.table(result.vms())).print(o));
         return 0;
@@ -109,7 +106,7 @@ final class DeployCommand implements Callable<Integer> {
         if (change.olderImage()) {
             differences.add("older image");
         }
-        return String.join(", ", differences);
+        return change.change().equals("gone") ? "stays as it is" : String.join(", ", differences);
     }
 
     /** What happens to VMs that are there, and is more than nothing. */

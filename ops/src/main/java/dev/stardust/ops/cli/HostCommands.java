@@ -32,8 +32,16 @@ final class HostCommands {
             mixinStandardHelpOptions = true,
             description = "Has the node talked to hand over its chunks and its vote, and end for good.")
     static final class Leave extends AskCommand<Named> {
+        @Parameters(arity = "0..1", hidden = true)
+        private String host;
+
         @Override
         Named ask(ApiClient client) {
+            if (host != null) {
+                throw new CliException(
+                        CliException.USAGE,
+                        "the node that is talked to leaves: name it by --node, with its address of 'stardust node ls'");
+            }
             return Jobs.run(client, Nodes.LEAVE, null, "chunks", state -> {});
         }
 

@@ -73,7 +73,7 @@ final class MigrateCommand implements Callable<Integer> {
             return 0;
         }
         int[] shown = {0};
-        Migration result = Jobs.run(
+        Migration result = Interruption.noting("the migration goes on: 'stardust migrate " + vm + " --cancel' calls it off", () -> Jobs.run(
                 client,
                 Vms.MIGRATE,
                 asked,
@@ -86,11 +86,8 @@ final class MigrateCommand implements Callable<Integer> {
                             output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
                         }
                     }
-                },
-                vm);
-        output.print(
-                out,
-                result,
+                }, vm));
+ output.print(out, result,
                 o -> o.printf(
                         "%s runs on %s: %d ms in all, %s sent, paused for %.1f ms%s%n",
                         result.vm(),
@@ -112,7 +109,7 @@ final class MigrateCommand implements Callable<Integer> {
 
     private static Integer number(String option, String text, String unit) {
         if (text != null && !text.matches("[0-9]{1,9}(" + unit + ")?")) {
-            throw new CliException(CliException.USAGE, option + " is like 100" + unit + ", not '" + text + "'");
+            throw new CliException(CliException.USAGE, option + " is like 100" + unit + ", a whole number in that unit, not '" + text + "'");
         }
         return text == null ? null : Integer.valueOf(text.replace(unit, ""));
     }

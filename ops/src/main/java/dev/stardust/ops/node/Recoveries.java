@@ -147,10 +147,8 @@ final class Recoveries implements AutoCloseable {
         if (!Files.exists(file)) {
             return false;
         }
-        recover(
-                new Clusters.Recover(
-                        true,
-                        SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)),
+        LOG.warn("restoring the backup in {}, as 'cluster restore --data' has asked", file);
+ recover(new Clusters.Recover(true, SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)),
                 false);
         Files.delete(file);
         return true;
@@ -186,6 +184,7 @@ final class Recoveries implements AutoCloseable {
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             refound(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
+            seat.member().keepers().events().add("cluster", "", "the registry was made anew on this host, from " + from);
             if (waits) {
                 awaitAll(hosts);
             }
@@ -254,7 +253,7 @@ final class Recoveries implements AutoCloseable {
                         Peers.meanwhile(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
                 .toList();
         seat.found(next, entries, () -> aside.forEach(CompletableFuture::join));
-        seat.member().keepers().events().add("cluster", "", "the registry was made anew on this host");
+        
     }
 
     private void awaitAll(Set<String> hosts) throws InterruptedException {

@@ -40,6 +40,9 @@ final class Securing {
     }
 
     Clusters.Token token(Integer seconds) {
+        if (seat.identity().cluster().isEmpty()) {
+            seat.member(); // Says that there is no cluster.
+        }
         int life = Objects.requireNonNullElse(seconds, USUAL_TOKEN_S);
         if (life < 1 || life > LONGEST_TOKEN_S) {
             throw new ClusterException(ErrorCode.USAGE, "a join token lives from a second to 30 days");

@@ -40,13 +40,7 @@ record BootFileStore(String host, RingTier chunks) {
                         file + " has more than the " + (PackedVm.MOST_BOOT_BYTES >> 20)
                                 + " MiB that a bundle takes of such a file");
             }
-            try (DiskData data = RawFile.ofFile(file)) {
-                ChunkId root = new ImageImporter(chunks)
-                        .importImage(data, false, Progress.NONE)
-                        .root();
-                chunks.sync();
-                return new StoredBootFile(root.hex(), Hypervisors.isLinux(file));
-            }
+            return new StoredBootFile(chunks.keep(file).hex(), Hypervisors.isLinux(file));
         });
     }
 }

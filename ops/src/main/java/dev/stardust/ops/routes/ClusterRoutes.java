@@ -170,6 +170,7 @@ final class ClusterRoutes {
 
     private static Host host(Member member, Picture picture, HostView view, String role, boolean cutOff) {
         var entry = picture.hosts().get(view.id());
+        String drained = view.drained() ? "; drained" : "";
         return new Host(
                 view.id(),
                 view.name(),
@@ -183,8 +184,8 @@ final class ClusterRoutes {
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
                     case ALIVE -> cutOff ? "as known last: no majority answers" : remark(view);
-                    case STOPPED -> "its node was stopped; its VMs run on";
-                    case DEAD -> member.whyLost(view.id()).orElse("its lease ended");
+                    case STOPPED -> "its node was stopped; its VMs run on" + drained;
+                    case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
                 });
     }
 

@@ -173,7 +173,7 @@ final class DeploymentSteps {
         switch (order.verb()) {
             case START -> note(vm + " starts");
             case REMOVE -> note(vm + " is removed again");
-            case STOP -> note(vm + " stops");
+            case STOP -> note(vm + " is stopped, if it runs");
             case BACK -> note(vm + " goes back");
             case RUN_AS -> {
                 if (order.step().change().kind() == VmChange.Kind.RESTART) {

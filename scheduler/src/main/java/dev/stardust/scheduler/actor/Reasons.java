@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.stream.Stream;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
@@ -79,6 +80,7 @@ public record Reasons(Picture picture, String name) {
                                         : "its node was stopped, or has only just started")
                         .filter(why ->
                                 !picture.find(Kind.FENCED, place().host()).orElse(false)))
+                .or(() -> Optional.of("none can take it just now").filter(why -> others().allMatch(host -> host.obstacle(demand()).isPresent())))
                 .map(why -> "no other host starts it: " + why)
                 .orElse("another host starts it, from "
                         + (vm().ruled().from() == Rules.Origin.SNAPSHOT
@@ -91,22 +93,33 @@ public record Reasons(Picture picture, String name) {
 
     /** Whether it is moved for balance. */
     public String balance() {
+        Optional<String> target = picture.goingTo(name);
+        if (target.isPresent()) {
+            return "it is on its way to " + picture.hostName(target.get());
+        }
         return Balance.fixedBy(picture, vm())
                 .or(() -> Optional.of("'cluster set rebalance' is off")
                         .filter(why -> !ClusterSetting.REBALANCE.isOn(picture)))
                 .map(why -> "it stays: " + why)
-                .orElse("it may be moved: see 'stardust rebalance --dry-run'");
+                .orElse("it may be moved while it runs: see 'stardust rebalance --dry-run'");
     }
 
     /** Of each other host, by its name, whether it could take it. */
     public Map<String, String> hosts() {
-        Demand demand = Demand.of(picture, vm(), vm().spec().needs());
+        Demand demand = demand();
         Map<String, String> all = new TreeMap<>();
-        HostView.of(picture).stream()
-                .filter(host -> !host.id().equals(place().host()))
+        others()
                 .forEach(host -> all.put(
                         host.name(),
                         host.obstacle(demand).orElse("has room: " + Math.round(100 * host.load()) + " % full")));
         return all;
+    }
+
+    private Demand demand() {
+        return Demand.of(picture, vm(), vm().spec().needs());
+    }
+
+    private Stream<HostView> others() {
+        return HostView.of(picture).stream().filter(host -> !host.id().equals(place().host()));
     }
 }

@@ -159,7 +159,7 @@ public record HostView(
     /** Why it cannot take that VM, in words that follow its name; empty when it can. Volumes are not looked at. */
     public Optional<String> obstacle(Demand demand) {
         if (!demand.host().isEmpty() && !demand.host().equals(name)) {
-            return Optional.of("is not the host asked for (" + demand.host() + ")");
+            return Optional.of("is not the host asked for, or the one that it is on (" + demand.host() + ")");
         }
         if (closed().isPresent()) {
             return closed();

@@ -373,8 +373,11 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             return this;
         }
         getContext().getLog().info("VM {}: {} -> {} by {}", record.name(), state, next, event);
+        // A guest runs on through a migration that leaves it here.
+        if (next != VmState.OUTGOING && !(event instanceof VmEvent.OutgoingAborted)) {
+            sinceMs = System.currentTimeMillis();
+        }
         state = next;
-        sinceMs = System.currentTimeMillis();
         record = record.in(next, VmWords.reason(record, next, event, this::remark));
         record = next.rests() ? revival.ends(record) : record;
         if (event instanceof VmEvent.CommandEnded ended) {
