@@ -85,11 +85,9 @@ record Entries(Map<String, String> values, long revision) {
         });
         // A VM that was removed since must not start by its rules. An empty registry is a damaged one, and tells of no removal.
         if (!newer.values.isEmpty()) {
-            picture().vms().forEach((name, vm) -> {
-                if (!newer.values.containsKey(Kind.VMS.key(name))) {
-                    all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null)));
-                }
-            });
+            Map<String, String> removed = new TreeMap<>(values);
+            removed.keySet().removeAll(newer.values.keySet());
+            new Entries(removed, revision).picture().vms().forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
         }
         return new Entries(all, revision);
     }
