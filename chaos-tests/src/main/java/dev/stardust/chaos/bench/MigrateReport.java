@@ -16,7 +16,7 @@ final class MigrateReport {
             + " and writes its disk (" + GuestSpec.DISK_MIB
             + " MiB) at 256 KiB/s, reading each block back. It checks all"
             + " itself: \"right\" means no error, no heartbeat missing or twice, disk blocks read back since.\n\n"
-            + "*Total* is what the mover reports, from order to end. *Downtime* is what the guest saw: the largest"
+            + "*Total* is what the mover reports, from its order until the guest runs on the target. *Downtime* is what the guest saw: the largest"
             + " time between two signs of life less the sleep asked for, from the last heartbeat before to the second"
             + " after; *quiet* is the same in the second before, the machine's own noise. *Wire* is what the source"
             + " sent, counted at its veth, less the idle traffic of the second before; *back* what it received."

@@ -319,14 +319,24 @@ public final class HostDriver implements WorkerDriver {
                     if (before.isPresent() || workers.machine(attempt.vm()).isPresent()) {
                         throw new IllegalStateException("host " + self + " holds another copy of VM " + attempt.vm());
                     }
-                    return vmHost.save(record);
+                    return offers.map(pages -> receiveSparing(pages, record, command))
+                            .orElseGet(() -> incoming(record, command).thenCompose(machine -> receive(machine, List.of())));
                 })
-                .thenCompose(saved -> withVolumes(moving -> moving.arrives(record, command.spec())))
-                .thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(attempt))))
-                .thenCompose(machine -> takeIn(record, machine).thenCompose(in -> offers.map(
-                                pages -> pages.receive(record.spec(), machine, known -> receive(machine, known)))
-                        .orElseGet(() -> receive(machine, List.of()))))
                 .thenApply(WorkerResult.Session::new);
+    }
+
+    private CompletionStage<String> receiveSparing(PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
+        CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec());
+        return incoming(record, command)
+                .thenCompose(machine -> gathered.thenCompose(offer -> pages.receive(offer, machine, known -> receive(machine, known))))
+                .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
+    }
+
+    private CompletionStage<RemoteMachine> incoming(VmRecord record, WorkerCommand.PrepareIncoming command) {
+        return vmHost.save(record)
+                .thenCompose(saved -> withVolumes(moving -> moving.arrives(record, command.spec())))
+                .thenCompose(made -> vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))
+                .thenCompose(machine -> takeIn(record, machine).thenApply(in -> machine));
     }
 
     private CompletionStage<String> receive(RemoteMachine machine, List<String> known) {

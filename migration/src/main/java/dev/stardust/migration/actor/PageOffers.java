@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import java.nio.file.StandardCopyOption;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.Blake3;
@@ -49,26 +50,54 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     /** In the JSON of a session, beside its fields. */
     private static final String FIELD = "knownPages";
 
-    private static final Offer NONE = new Offer(List.of(), null);
+    private static final Offer NONE = new Offer(null, List.of(), null);
 
-    /** Files of the target, and the manifest of their index. */
-    private record Offer(List<String> files, String index) {}
+    /**
+     * Files of the target, and the manifest of their index.
+     *
+     * @param folder has the links among the files
+     */
+    record Offer(Path folder, List<Path> files, String index) {}
 
-    /** Target: has a stream opened that may name pages of these files, and gives its session with their index. */
-    CompletionStage<String> receive(
-            ResolvedSpec vm, RemoteMachine machine, Function<List<String>, CompletionStage<String>> open) {
-        Path folder = folder(machine);
+    /** Target: finds the files that are likely to help a VM which is on its way in. That takes longer than to make its machine. */
+    CompletionStage<Offer> gather(ResolvedSpec vm) {
+        Path folder = left.desk(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
                 .completeOnTimeout(null, PATIENCE_S, TimeUnit.SECONDS)
-                .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder)))
-                .thenCompose(offer -> open.apply(offer.files())
-                        .whenCompleteAsync((session, failure) -> delete(folder), blocking)
-                        .thenApply(session -> offer.index() == null
+                .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder)));
+    }
+
+    /** Target: has a stream opened that may name pages of these files, and gives its session with their index. */
+    CompletionStage<String> receive(
+            Offer offer, RemoteMachine machine, Function<List<String>, CompletionStage<String>> open) {
+        if (offer.index() == null) {
+            return open.apply(List.of());
+        }
+        Path folder = folder(machine);
+        return patiently(machine.name(), folder, List.<String>of(), () -> moved(offer, folder))
+                .thenCompose(files -> open.apply(files)
+                        .thenApply(session -> files.isEmpty()
                                 ? session
                                 : Json.read(session, ObjectNode.class)
                                         .put(FIELD, offer.index())
-                                        .toString()));
+                                        .toString()))
+                .whenCompleteAsync((session, failure) -> delete(folder), blocking);
+    }
+
+    private static List<String> moved(Offer offer, Path folder) throws IOException {
+        Files.move(offer.folder(), folder, StandardCopyOption.ATOMIC_MOVE);
+        return offer.files().stream()
+                .map(file -> file.startsWith(offer.folder()) ? folder.resolve(file.getFileName()) : file)
+                .map(Path::toString)
+                .toList();
+    }
+
+    /** Lets go of one that is not used. */
+    void forget(Offer offer) {
+        if (offer.index() != null) {
+            blocking.execute(() -> delete(offer.folder()));
+        }
     }
 
     private static Path folder(RemoteMachine machine) {
@@ -76,12 +105,13 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     }
 
     private Offer offer(ResolvedSpec vm, Path folder) throws IOException {
-        List<Path> files = left.like(vm, Files.createDirectory(folder));
-        Path index = folder.resolve("index");
+        List<Path> files = left.like(vm, Files.createDirectories(folder));
+ Path index = folder.resolve("index");
         if (files.isEmpty() || KnownPages.write(files, Blake3::hashPages, index) == 0) {
-            return NONE;
+ delete(folder);
+ return NONE;
         }
-        return new Offer(files.stream().map(Path::toString).toList(), ring.get().keep(index).hex());
+        return new Offer(folder, files, ring.get().keep(index).hex());
     }
 
     /** Source: tells a worker that has begun to send what the session says of the target's pages. */

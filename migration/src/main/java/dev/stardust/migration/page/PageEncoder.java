@@ -29,6 +29,9 @@ import org.agrona.concurrent.UnsafeBuffer;
 public final class PageEncoder implements AutoCloseable {
     private static final int ENTRIES_PER_FRAME = 256;
 
+    /** A frame goes once it names so many pages, however short it is: the target copies them while the next are hashed. */
+    private static final int NAMED_PER_FRAME = 512;
+
     /** Frames shorter than this are always possible. */
     public static final int MIN_FRAME_BYTES = HEADER_LENGTH + ENTRIES_PER_FRAME * ENTRY_LENGTH + 2 * Pages.SIZE;
 
@@ -69,6 +72,7 @@ public final class PageEncoder implements AutoCloseable {
     private int staged;
 
     private int entries;
+    private int named;
     private int lastKind;
     private int lastDisk;
     private int lastNext;
@@ -294,7 +298,7 @@ public final class PageEncoder implements AutoCloseable {
         decided = kept;
         staged = kept;
         // What is left free is too little for a good batch of hashes.
-        if (decided > slots / 2 || entriesRunOut()) {
+        if (decided > slots / 2 || named >= NAMED_PER_FRAME || entriesRunOut()) {
             flush();
         }
     }
@@ -324,7 +328,8 @@ public final class PageEncoder implements AutoCloseable {
         } else {
             frame.putEntry(entries++, kind, disk, first, 1, source);
         }
-        lastKind = kind;
+        named++;
+lastKind = kind;
         lastDisk = disk;
         lastNext = first + 1;
         lastNextSource = source + 1;
@@ -361,7 +366,8 @@ public final class PageEncoder implements AutoCloseable {
         }
         send(frame.seal(PageFrameFlyweight.TYPE_PAGES, flags, sequence, entries, length, rawLength));
         entries = 0;
-        decided = 0;
+ named = 0;
+ decided = 0;
         staged = 0;
     }
 

@@ -1,5 +1,8 @@
 package dev.stardust.vm.actor;
 
+import java.io.File;
+import dev.stardust.vm.worker.FileTree;
+import java.util.UUID;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
@@ -41,6 +44,7 @@ import org.slf4j.LoggerFactory;
 public final class LeftMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
     private static final Duration LIFE = Duration.ofDays(1);
+    private static final Duration DESK_LIFE = Duration.ofHours(1);
     private static final long LOOK_EVERY_MS = 60_000;
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
@@ -59,6 +63,7 @@ public final class LeftMemories implements AutoCloseable {
     private static final String ALONE = "alone";
 
     private final Path folder;
+    private final Path desks;
     private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
@@ -68,6 +73,7 @@ public final class LeftMemories implements AutoCloseable {
     /** Those of the host with that data folder. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
         this.folder = data.resolve("moved");
+        this.desks = data.resolve("run").resolve("known");
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;
@@ -208,6 +214,11 @@ public final class LeftMemories implements AutoCloseable {
         return found;
     }
 
+    /** A new name for a folder of links, which no worker reaches; one that a dead node has left goes with the old memories. */
+    public Path desk(ResolvedSpec vm) {
+        return desks.resolve(vm.name() + "." + UUID.randomUUID());
+    }
+
     private List<Path> newestFirst() throws IOException {
         try (Stream<Path> all = Files.list(Files.createDirectories(folder))) {
             return all.sorted(Comparator.comparingLong(
@@ -218,6 +229,12 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Deletes those that are old, have no room, or are of VMs that were removed. */
     synchronized void tidy() throws IOException {
+        for (String name : VmRecords.folders(desks)) {
+            File desk = desks.resolve(name).toFile();
+            if (desk.lastModified() < System.currentTimeMillis() - DESK_LIFE.toMillis() && desk.exists()) {
+                FileTree.delete(desk.toPath());
+            }
+        }
         long room = room();
         for (Path file : newestFirst()) {
             String name = file.getFileName().toString();
