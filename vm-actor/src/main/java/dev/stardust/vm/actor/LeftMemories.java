@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
 public final class LeftMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
     private static final Duration LIFE = Duration.ofDays(1);
-    private static final Duration DESK_LIFE = Duration.ofHours(1);
+    
     private static final long LOOK_EVERY_MS = 60_000;
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
@@ -63,7 +63,8 @@ public final class LeftMemories implements AutoCloseable {
     private static final String ALONE = "alone";
 
     private final Path folder;
-    private final Path desks;
+    private final Path records;
+    
     private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
@@ -73,7 +74,8 @@ public final class LeftMemories implements AutoCloseable {
     /** Those of the host with that data folder. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
         this.folder = data.resolve("moved");
-        this.desks = data.resolve("run").resolve("known");
+        this.records = data.resolve("records");
+        
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;
@@ -214,9 +216,9 @@ public final class LeftMemories implements AutoCloseable {
         return found;
     }
 
-    /** A new name for a folder of links, which no worker reaches; one that a dead node has left goes with the old memories. */
+    /** A new name for a folder of links, beside the VM's record: no worker reaches it, and it goes with the VM. */
     public Path desk(ResolvedSpec vm) {
-        return desks.resolve(vm.name() + "." + UUID.randomUUID());
+        return records.resolve(vm.name()).resolve("known-" + UUID.randomUUID());
     }
 
     private List<Path> newestFirst() throws IOException {
@@ -229,12 +231,6 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Deletes those that are old, have no room, or are of VMs that were removed. */
     synchronized void tidy() throws IOException {
-        for (String name : VmRecords.folders(desks)) {
-            File desk = desks.resolve(name).toFile();
-            if (desk.lastModified() < System.currentTimeMillis() - DESK_LIFE.toMillis() && desk.exists()) {
-                FileTree.delete(desk.toPath());
-            }
-        }
         long room = room();
         for (Path file : newestFirst()) {
             String name = file.getFileName().toString();
