@@ -1,8 +1,7 @@
 package dev.stardust.chaos;
 
-import java.nio.file.Files;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.fault.Extent;
 import dev.stardust.chaos.fault.KillPlan;
@@ -11,6 +10,7 @@ import dev.stardust.chaos.fault.MigrationKill;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.fault.Victim;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
@@ -43,7 +43,8 @@ class MigrationKillTest {
         calmMs = kills.calmMs("calm");
         System.out.println("copying takes " + calmMs + " ms when nobody is killed");
         assertTrue(
-                Files.readString(cluster.members().get(1).data().resolve("node.log")).contains("COMMITTING while its guest runs"),
+                Files.readString(cluster.members().get(1).data().resolve("node.log"))
+                        .contains("COMMITTING while its guest runs"),
                 "the guest was not handed over");
     }
 

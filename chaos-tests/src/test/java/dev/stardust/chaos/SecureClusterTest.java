@@ -82,13 +82,14 @@ class SecureClusterTest {
             operator.out("cluster backup " + folder.resolve("backup"));
             operator.out("rm --force gone");
             operator.type("cluster backup " + first.data().resolve("token")).refused(2, "is no backup");
-            operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data()).refused(4, "runs");
+            operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data())
+                    .refused(4, "runs");
             operator.out("migrate web --to node-3");
             String worker = there.of("web", "workerPid");
             there.type("cluster recover --yes").refused(4, "has a majority");
 
-            Operator.signal("STOP",  LocalCluster.nodeProcesses(first));
-            Operator.signal("STOP",  LocalCluster.nodeProcesses(second));
+            Operator.signal("STOP", LocalCluster.nodeProcesses(first));
+            Operator.signal("STOP", LocalCluster.nodeProcesses(second));
             there.type("run --name more").refused(5, "no majority", "nothing was done");
             LocalCluster.killHost(first);
             LocalCluster.killHost(second);

@@ -149,7 +149,10 @@ class UpkeepTest {
     void theMigrationOfAGuestThatEndsOnTheWayIsCalledOff() throws Exception {
         operator.with(
                         "deploy",
-                        file("brief", "", "name: brief, placement: {prefer: {rack: node-1}}, args: fill_mib=24 random_pct=100 seed=9 disk_read=0 hb_ms=100 run_s=4"))
+                        file(
+                                "brief",
+                                "",
+                                "name: brief, placement: {prefer: {rack: node-1}}, args: fill_mib=24 random_pct=100 seed=9 disk_read=0 hb_ms=100 run_s=4"))
                 .ok();
         works("brief", "node-1");
         Cli.Answer answer = operator.type("migrate brief --to node-2 --bandwidth 1MiB/s");

@@ -160,7 +160,7 @@ final class MigratePart implements Callable<Integer> {
         cluster.form(image);
         System.out.println("Saving the bases that clones start from");
         cluster.saveBase(true);
- cluster.saveBase(false);
+        cluster.saveBase(false);
         all.put(
                 new StardustContender(cluster, "Stardust, plain", Known.NOTHING, true, folder.resolve("plain")),
                 rounds);
@@ -169,7 +169,10 @@ final class MigratePart implements Callable<Integer> {
                 new StardustContender(cluster, "Stardust, way back", Known.OLDER_COPY, true, folder.resolve("back")),
                 rounds);
         all.put(new StardustContender(cluster, "Stardust, idle", Known.NOTHING, false, folder.resolve("idle")), rounds);
- all.put(new StardustContender(cluster, "Stardust, idle, clone", Known.BASE, false, folder.resolve("idle-clone")), rounds);
+        all.put(
+                new StardustContender(
+                        cluster, "Stardust, idle, clone", Known.BASE, false, folder.resolve("idle-clone")),
+                rounds);
         all.put(
                 new StardustContender(
                         cluster, "Stardust, idle, back", Known.OLDER_COPY, false, folder.resolve("idle-back")),

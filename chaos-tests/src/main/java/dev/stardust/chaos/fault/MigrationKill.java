@@ -149,8 +149,11 @@ public final class MigrationKill {
         String outcome = outcome(plan.vm());
         watch.finish();
         // A guest that died with its target before the commit goes on from its pause, and may count once more.
-            boolean wentBack = plan.victim() == Victim.TARGET && plan.extent() == Extent.HOST && outcome.contains(source.name());
-            watch.wrong().stream().filter(told -> !(wentBack && told.startsWith("two guests told"))).forEach(wrong::add);
+        boolean wentBack =
+                plan.victim() == Victim.TARGET && plan.extent() == Extent.HOST && outcome.contains(source.name());
+        watch.wrong().stream()
+                .filter(told -> !(wentBack && told.startsWith("two guests told")))
+                .forEach(wrong::add);
         return new KillResult(plan, outcome, ms, wrong);
     }
 

@@ -1,14 +1,14 @@
 package dev.stardust.chunk.ring;
 
-import dev.stardust.chunk.manifest.DiskData;
-import dev.stardust.chunk.manifest.ImageImporter;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.manifest.DiskData;
+import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.PageRuns;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
@@ -100,7 +100,9 @@ public final class RingTier implements ChunkTier {
     /** Puts a file's bytes into the ring, durably, and gives the root of their manifest; blocks. */
     public ChunkId keep(Path file) throws IOException {
         try (DiskData data = RawFile.ofFile(file)) {
-            ChunkId root = new ImageImporter(this).importImage(data, false, Progress.NONE).root();
+            ChunkId root = new ImageImporter(this)
+                    .importImage(data, false, Progress.NONE)
+                    .root();
             sync();
             return root;
         }

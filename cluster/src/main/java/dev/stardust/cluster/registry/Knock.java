@@ -1,8 +1,8 @@
 package dev.stardust.cluster.registry;
 
-import java.nio.ByteBuffer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.List;
@@ -83,6 +83,6 @@ final class Knock {
             // Nothing was sent that could be lost.
         }
         channel = null;
- knocked = false;
- }
+        knocked = false;
+    }
 }

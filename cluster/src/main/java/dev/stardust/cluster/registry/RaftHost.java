@@ -262,7 +262,9 @@ final class RaftHost {
         var role = running.getInfo().getRoleInfoProto();
         if (role.hasFollowerInfo()) {
             // One that steps down counts from that moment, and for an instant still takes itself for the leader.
-            return !selfId().equals(running.getInfo().getLeaderId()) && running.getInfo().getLeaderId() != null && role.getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs() < overdueMs;
+            return !selfId().equals(running.getInfo().getLeaderId())
+                    && running.getInfo().getLeaderId() != null
+                    && role.getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs() < overdueMs;
         }
         RaftMembers.Membership members = RaftMembers.Membership.of(running.getRaftConf());
         long heard = role.getLeaderInfo().getFollowerInfoList().stream()

@@ -124,7 +124,9 @@ class RaftRegistryTest {
             Path ballast = small.resolve("ballast");
             assertThrows(IOException.class, () -> Files.write(ballast, new byte[8 << 20]));
             peers.stop("n1");
-            until("an election is needed", () -> peers.running.get("n2").leaderTerm().isEmpty());
+            until(
+                    "an election is needed",
+                    () -> peers.running.get("n2").leaderTerm().isEmpty());
             peers.start(peers.first("n1").existing());
             until("Ratis has emptied it", () -> vote.toFile().length() == 0);
             peers.stop("n2");

@@ -1,12 +1,11 @@
 package dev.stardust.migration.actor;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.worker.MachineInfo;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.Attempt;
@@ -28,6 +27,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.Workers;
@@ -243,12 +243,15 @@ public final class HostDriver implements WorkerDriver {
     private CompletionStage<WorkerResult> stopSending(Attempt attempt) {
         Optional<RemoteMachine> machine = workers.machine(attempt.vm());
         return machine.filter(found -> belongsTo(found.tag(), attempt))
-                .map(found -> found.request(MigrationOps.SEND_STOP, Map.of(), QUICK).thenApply(HostDriver::handedOver))
+                .map(found ->
+                        found.request(MigrationOps.SEND_STOP, Map.of(), QUICK).thenApply(HostDriver::handedOver))
                 .orElseGet(() -> CompletableFuture.completedStage(new WorkerResult.HandedOver(machine.isEmpty())));
     }
 
     private CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {
-        RemoteMachine machine = workers.machine(attempt.vm()).filter(found -> belongsTo(found.tag(), attempt)).orElse(null);
+        RemoteMachine machine = workers.machine(attempt.vm())
+                .filter(found -> belongsTo(found.tag(), attempt))
+                .orElse(null);
         WorkerResult none = new WorkerResult.HandedOver(false);
         if (machine == null) {
             return CompletableFuture.completedStage(none);
@@ -302,7 +305,8 @@ public final class HostDriver implements WorkerDriver {
                 .thenCompose(record -> record.filter(kept -> kept.epoch() < command.epoch())
                         .map(kept -> kept.at(command.epoch()))
                         .map(back -> vmHost.save(back)
-                                .thenCompose(saved -> stepIfApplies(back.name(), new VmEvent.MachineFailed("its machine is gone"), back)))
+                                .thenCompose(saved -> stepIfApplies(
+                                        back.name(), new VmEvent.MachineFailed("its machine is gone"), back)))
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .thenApply(done -> new WorkerResult.Ok());
     }
@@ -320,15 +324,18 @@ public final class HostDriver implements WorkerDriver {
                         throw new IllegalStateException("host " + self + " holds another copy of VM " + attempt.vm());
                     }
                     return offers.map(pages -> receiveSparing(pages, record, command))
-                            .orElseGet(() -> incoming(record, command).thenCompose(machine -> receive(machine, List.of())));
+                            .orElseGet(() ->
+                                    incoming(record, command).thenCompose(machine -> receive(machine, List.of())));
                 })
                 .thenApply(WorkerResult.Session::new);
     }
 
-    private CompletionStage<String> receiveSparing(PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
+    private CompletionStage<String> receiveSparing(
+            PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
         CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec());
         return incoming(record, command)
-                .thenCompose(machine -> gathered.thenCompose(offer -> pages.receive(offer, machine, known -> receive(machine, known))))
+                .thenCompose(machine ->
+                        gathered.thenCompose(offer -> pages.receive(offer, machine, known -> receive(machine, known))))
                 .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
     }
 
@@ -372,7 +379,8 @@ public final class HostDriver implements WorkerDriver {
                             .thenCompose(marked -> runUnlessOver(machine))
                             .thenCompose(runs -> ifKnown(machine, MigrationOps.RECEIVE_SETTLE))
                             .thenCompose(settled -> machine.place(command.epoch(), ""))
-                            .thenCompose(placed -> stepIfApplies(attempt.vm(), new VmEvent.IncomingDone(command.epoch()), now));
+                            .thenCompose(placed ->
+                                    stepIfApplies(attempt.vm(), new VmEvent.IncomingDone(command.epoch()), now));
                 })
                 .thenCompose(done -> machine.status())
                 .thenApply(status -> {
@@ -395,7 +403,8 @@ public final class HostDriver implements WorkerDriver {
     private CompletionStage<WorkerResult> discardIncoming(Attempt attempt) {
         return vmHost.find(attempt.vm())
                 .thenCompose(record -> workers.machine(attempt.vm()).isEmpty()
-                                && record.filter(found -> !isArriving(found, attempt)).isPresent()
+                                && record.filter(found -> !isArriving(found, attempt))
+                                        .isPresent()
                         ? CompletableFuture.completedStage(new WorkerResult.Ok())
                         : discard(attempt, new VmEvent.IncomingAborted()));
     }

@@ -1,17 +1,14 @@
 package dev.stardust.migration.actor;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Compare;
-import java.util.stream.Stream;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.Event;
@@ -27,6 +24,8 @@ import dev.stardust.migration.core.PeerMessage;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import java.time.Duration;
 import java.util.HashMap;
@@ -39,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -249,12 +249,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 }
                 feed(run, new Event.Peer(message));
             }
-            case NEW_TARGET ->
-                begin(
-                        MigrationTargetCore.answering(message, limits),
-                        attempt.vm(),
-                        attempt.id(),
-                        false);
+            case NEW_TARGET -> begin(MigrationTargetCore.answering(message, limits), attempt.vm(), attempt.id(), false);
             case RECOVER_TARGET ->
                 begin(MigrationTargetCore.recover(attempt, limits), attempt.vm(), attempt.id(), false);
             case DROP -> getContext().getLog().debug("no migration for {}", wire.kind());
@@ -372,12 +367,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                                     ? new Event.TxnDone(e.txn().requestId(), result.applied(), result.revision())
                                     : new Event.TxnUnknown(e.txn().requestId())));
         } else if (effect instanceof Effect.ReadRegistry e) {
-            read(e)
-                    .whenComplete((state, failure) -> later(
-                            run,
-                            failure == null
-                                    ? new Event.RegistryRead(e.readId(), state.get(e.key()))
-                                    : new Event.RegistryReadFailed(e.readId())));
+            read(e).whenComplete((state, failure) -> later(
+                    run,
+                    failure == null
+                            ? new Event.RegistryRead(e.readId(), state.get(e.key()))
+                            : new Event.RegistryReadFailed(e.readId())));
         } else if (effect instanceof Effect.Tell e) {
             peers.apply(e.host()).tell(PeerWire.of(e.message()));
         } else if (effect instanceof Effect.Worker e) {
@@ -404,10 +398,12 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 .get(Kind.HOSTS.key(self))
                 .map(entered -> new Txn(
                         txn.requestId() + "@" + entered.modRevision(),
-                        Stream.concat(txn.when().stream(), Stream.of(new Compare.AtRevision(entered.key(), entered.modRevision())))
+                        Stream.concat(
+                                        txn.when().stream(),
+                                        Stream.of(new Compare.AtRevision(entered.key(), entered.modRevision())))
                                 .toList(),
- txn.then(),
- txn.otherwise()))
+                        txn.then(),
+                        txn.otherwise()))
                 .orElse(txn);
     }
 

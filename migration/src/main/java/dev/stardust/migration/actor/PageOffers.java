@@ -1,15 +1,10 @@
 package dev.stardust.migration.actor;
 
-import java.nio.file.StandardCopyOption;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.DiskData;
-import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.migration.page.KnownPages;
@@ -23,6 +18,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -106,10 +102,10 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
 
     private Offer offer(ResolvedSpec vm, Path folder) throws IOException {
         List<Path> files = left.like(vm, Files.createDirectories(folder));
- Path index = folder.resolve("index");
+        Path index = folder.resolve("index");
         if (files.isEmpty() || KnownPages.write(files, Blake3::hashPages, index) == 0) {
- delete(folder);
- return NONE;
+            delete(folder);
+            return NONE;
         }
         return new Offer(folder, files, ring.get().keep(index).hex());
     }

@@ -55,7 +55,7 @@ public record PeerWire(String kind, Attempt attempt, String text, boolean flag, 
         PeerMessage message =
                 switch (kind) {
                     case "announce" -> new PeerMessage.Announce(attempt, words);
-case "offer" -> new PeerMessage.Offer(attempt, words);
+                    case "offer" -> new PeerMessage.Offer(attempt, words);
                     case "accepted" -> new PeerMessage.Accepted(attempt, words);
                     case "refused" -> new PeerMessage.Refused(attempt, words);
                     case "beat" -> beat();

@@ -55,9 +55,10 @@ public final class MigrationRouting {
         return switch (local.kind()) {
             case PAUSED -> Recovery.SOURCE;
             case INCOMING, HELD -> Recovery.TARGET;
-            case RUNNING -> local.attempt().isPresent()
-                    ? sideOf(self, local.attempt().get())
-                    : isOpenHere(self, record) ? Recovery.SOURCE : Recovery.NONE;
+            case RUNNING ->
+                local.attempt().isPresent()
+                        ? sideOf(self, local.attempt().get())
+                        : isOpenHere(self, record) ? Recovery.SOURCE : Recovery.NONE;
             case NONE, STARTED_AND_GONE -> isOpenHere(self, record) ? Recovery.SOURCE : Recovery.NONE;
         };
     }

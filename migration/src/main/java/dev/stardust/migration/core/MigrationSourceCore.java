@@ -1,6 +1,5 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.migration.core.WorkerCommand.Withdraw;
 import dev.stardust.migration.core.Effect.Outcome;
 import dev.stardust.migration.core.WorkerCommand.DiscardSource;
 import dev.stardust.migration.core.WorkerCommand.Inspect;
@@ -8,6 +7,7 @@ import dev.stardust.migration.core.WorkerCommand.PauseAndFinal;
 import dev.stardust.migration.core.WorkerCommand.ResumeSource;
 import dev.stardust.migration.core.WorkerCommand.Round;
 import dev.stardust.migration.core.WorkerCommand.StartSend;
+import dev.stardust.migration.core.WorkerCommand.Withdraw;
 import dev.stardust.vm.catalog.Placement;
 import java.util.ArrayList;
 import java.util.List;
@@ -185,7 +185,8 @@ public final class MigrationSourceCore extends SourceEnding {
             return;
         }
         MigrationRecord previous = record.get();
-        // Also one that a dead node process has left: its guest may have been handed over, which its recovery finds out.
+        // Also one that a dead node process has left: its guest may have been handed over, which its recovery finds
+        // out.
         if (previous.state() == MigrationRecord.State.OPEN) {
             notOpened("VM " + vm() + " is being moved by " + previous.attempt().source());
         } else {
@@ -286,7 +287,9 @@ public final class MigrationSourceCore extends SourceEnding {
             inspected(report.report());
         } else if (done instanceof StartSend && phase() == MigrationPhase.ROUNDS) {
             worker(new Round(attempt, 1));
-        } else if (done instanceof Round && phase() == MigrationPhase.ROUNDS && result instanceof WorkerResult.Round round) {
+        } else if (done instanceof Round
+                && phase() == MigrationPhase.ROUNDS
+                && result instanceof WorkerResult.Round round) {
             roundDone(round.stats());
         } else if (done instanceof PauseAndFinal && pausingOrFinal()) {
             enter(MigrationPhase.COMMITTING, "");
@@ -329,7 +332,7 @@ public final class MigrationSourceCore extends SourceEnding {
                 enter(MigrationPhase.PAUSING, decision.reason());
                 setTimer(FINAL_TIMER, limits.finalTimeoutMs());
                 handover = Handover.UNKNOWN;
-worker(new PauseAndFinal(attempt));
+                worker(new PauseAndFinal(attempt));
             }
         }
     }
@@ -357,19 +360,19 @@ worker(new PauseAndFinal(attempt));
 
     @Override
     void onWorkerLost(String reason, WorkerCommand unanswered) {
- lostReason = reason;
+        lostReason = reason;
         switch (phase()) {
             case RECOVERING -> {
                 if (unanswered != null) {
- readRecord();
- }
+                    readRecord();
+                }
             }
             case ABORTING, TAKING_BACK -> {
                 if (unanswered instanceof Withdraw) {
- worker(unanswered);
- } else if (unanswered != null) {
- lost();
- }
+                    worker(unanswered);
+                } else if (unanswered != null) {
+                    lost();
+                }
             }
             case DISCARDING -> discarded();
             default -> abort(reason);
@@ -436,9 +439,9 @@ worker(new PauseAndFinal(attempt));
             case POLL_TIMER -> {
                 if (phase() == MigrationPhase.COMMITTING) {
                     poll();
- }
- }
- case ASK_TIMER -> {
+                }
+            }
+            case ASK_TIMER -> {
                 if (phase() == MigrationPhase.RESUMING) {
                     tell(attempt.target(), new PeerMessage.Ask(attempt));
                     readPlacement();

@@ -1,12 +1,12 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.migration.core.WorkerCommand.Withdraw;
 import dev.stardust.migration.core.Effect.Outcome;
 import dev.stardust.migration.core.WorkerCommand.DiscardIncoming;
 import dev.stardust.migration.core.WorkerCommand.Inspect;
 import dev.stardust.migration.core.WorkerCommand.PrepareIncoming;
 import dev.stardust.migration.core.WorkerCommand.ReceiveAndHold;
 import dev.stardust.migration.core.WorkerCommand.ResumeTarget;
+import dev.stardust.migration.core.WorkerCommand.Withdraw;
 import dev.stardust.vm.catalog.Placement;
 import java.util.Optional;
 
@@ -26,6 +26,7 @@ public final class MigrationTargetCore extends MigrationCore {
 
     /** 0 until the record was read. */
     private long openRevision;
+
     private long placementRevision;
     private String session = "";
 
@@ -53,7 +54,8 @@ public final class MigrationTargetCore extends MigrationCore {
 
     /** Answers an offer. */
     public static MigrationTargetCore start(PeerMessage.Offer offer, MigrationLimits limits) {
-        MigrationTargetCore core = new MigrationTargetCore(offer.attempt(), offer.spec(), limits, MigrationPhase.OPENING);
+        MigrationTargetCore core =
+                new MigrationTargetCore(offer.attempt(), offer.spec(), limits, MigrationPhase.OPENING);
         core.offered = true;
         return core;
     }
@@ -97,7 +99,7 @@ public final class MigrationTargetCore extends MigrationCore {
     void onRecord(Optional<MigrationRecord> record, long revision) {
         boolean mine = record.isPresent() && record.get().attempt().equals(attempt);
         MigrationRecord.State state = mine ? record.get().state() : MigrationRecord.State.ABORTED;
-        
+
         if (state == MigrationRecord.State.OPEN) {
             openRevision = revision;
         } else {
@@ -217,7 +219,7 @@ public final class MigrationTargetCore extends MigrationCore {
     private void abort(String reason) {
         if (phase() == MigrationPhase.PREPARING || phase() == MigrationPhase.ROUNDS) {
             abortReason = reason;
- withdraw();
+            withdraw();
         }
     }
 
@@ -254,7 +256,7 @@ public final class MigrationTargetCore extends MigrationCore {
         if (done instanceof PrepareIncoming && result instanceof WorkerResult.Session opened) {
             session = opened.session();
             acceptIfReady();
- } else if (done instanceof ReceiveAndHold) {
+        } else if (done instanceof ReceiveAndHold) {
             boolean runs = result.equals(new WorkerResult.HandedOver(true));
             if (runs) {
                 tell(attempt.source(), new PeerMessage.Beat(attempt, MigrationPhase.RESUMING));
@@ -286,7 +288,7 @@ public final class MigrationTargetCore extends MigrationCore {
     }
 
     private void inspected(MachineReport report) {
- switch (report.kind()) {
+        switch (report.kind()) {
             // However often it failed: this may be the only copy left, so it is never given up.
             case HELD -> resume();
             case RUNNING -> {
@@ -337,11 +339,11 @@ public final class MigrationTargetCore extends MigrationCore {
 
     @Override
     void onTargetEnded() {
- // Only a source hears that.
- }
+        // Only a source hears that.
+    }
 
- @Override
- void onWorkerLost(String reason, WorkerCommand unanswered) {
+    @Override
+    void onWorkerLost(String reason, WorkerCommand unanswered) {
         if (phase() == MigrationPhase.OPENING) {
             return;
         }
@@ -382,8 +384,8 @@ public final class MigrationTargetCore extends MigrationCore {
 
     private void offered() {
         if (!offered && phase() == MigrationPhase.PREPARING) {
- readRecord();
- }
+            readRecord();
+        }
         offered = true;
         if (phase() == MigrationPhase.ROUNDS) {
             accept();

@@ -329,7 +329,7 @@ public final class PageEncoder implements AutoCloseable {
             frame.putEntry(entries++, kind, disk, first, 1, source);
         }
         named++;
-lastKind = kind;
+        lastKind = kind;
         lastDisk = disk;
         lastNext = first + 1;
         lastNextSource = source + 1;
@@ -366,8 +366,8 @@ lastKind = kind;
         }
         send(frame.seal(PageFrameFlyweight.TYPE_PAGES, flags, sequence, entries, length, rawLength));
         entries = 0;
- named = 0;
- decided = 0;
+        named = 0;
+        decided = 0;
         staged = 0;
     }
 

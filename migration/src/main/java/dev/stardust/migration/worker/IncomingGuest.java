@@ -80,7 +80,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                     pages(buffer, offset + StreamKind.KIND_LENGTH, length - StreamKind.KIND_LENGTH);
                 case StreamKind.LOG -> log(buffer, offset, length);
                 case StreamKind.LOG_RESET -> log.reset();
- case StreamKind.HAND_OVER -> handedOver = true;
+                case StreamKind.HAND_OVER -> handedOver = true;
                 default -> throw new PageFrameException("a frame of unknown kind " + kind);
             }
         } catch (IOException e) {

@@ -1,7 +1,7 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.cluster.stream.StreamSession;
+import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;

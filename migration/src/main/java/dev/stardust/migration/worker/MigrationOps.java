@@ -1,6 +1,5 @@
 package dev.stardust.migration.worker;
 
-import java.util.HashMap;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
@@ -12,6 +11,7 @@ import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.WorkerOp;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -174,8 +174,8 @@ public final class MigrationOps {
                     return with(vm, m -> m.sender().round(round.round(), round.slowing()));
                 },
                 SEND_PACE,
-                (args, vm, events) -> with(
-                        vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
+                (args, vm, events) ->
+                        with(vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
                 SEND_KNOWN,
                 (args, vm, events) -> with(vm, m -> m.sender()
                         .know(Path.of(given(fromTree(args, Known.class).index())))),

@@ -1,8 +1,5 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.vm.disk.VolumeBlockBackend;
-import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -11,7 +8,10 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;

@@ -1,9 +1,6 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.vm.catalog.Json;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
@@ -18,11 +15,14 @@ import dev.stardust.migration.page.PageCompression;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.page.RoundCounts;
+import dev.stardust.migration.worker.MigrationOps.Handover;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -84,7 +84,8 @@ final class SendSession {
         this.stream = stream;
         this.transports = transports;
         this.aeronFolder = aeronFolder;
-        this.takesOver = Json.read(session, JsonNode.class).path(MigrationOps.TAKES_OVER).asBoolean();
+        this.takesOver =
+                Json.read(session, JsonNode.class).path(MigrationOps.TAKES_OVER).asBoolean();
         this.replicated = vm.disks().stream()
                 .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
                 .toList();
@@ -229,7 +230,8 @@ final class SendSession {
         sendPending(slowing);
         RoundCounts counts = encoder.endRound(number, false);
         // A few bytes can name GiB for the target to copy: it is not to do that while the guest stands still.
-        if (counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES || System.nanoTime() - beganNs > UNHEARD_NS) {
+        if (counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
+                || System.nanoTime() - beganNs > UNHEARD_NS) {
             out.awaitTaken();
         }
         machine.collectDirty(pending);

@@ -1,43 +1,45 @@
 package dev.stardust.migration.actor;
 
-import org.apache.pekko.actor.typed.ActorRef;
-import org.junit.jupiter.api.AfterEach;
-import dev.stardust.migration.core.Attempt;
-import org.junit.jupiter.api.BeforeEach;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import com.typesafe.config.ConfigFactory;
-import java.util.function.Consumer;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.time.Duration;
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.List;
-import dev.stardust.migration.core.MigrationLimits;
-import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
-import java.util.OptionalLong;
-import dev.stardust.migration.core.PeerMessage;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.migration.core.RoundStats;
-import java.util.Set;
-import org.junit.jupiter.api.Test;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.cluster.registry.TxnResult;
-import java.util.UUID;
-import dev.stardust.cluster.registry.WatchEvent;
-import dev.stardust.migration.core.WorkerCommand;
-import dev.stardust.migration.core.WorkerResult;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.typesafe.config.ConfigFactory;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.registry.TxnResult;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.migration.core.PeerMessage;
+import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.core.WorkerCommand;
+import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
-import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes;
+import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
 /** What the actor adds to the cores, on the registry's real state. The other host is a probe. */
 final class MigrationsTest {
     private static final Attempt ATTEMPT = new Attempt("m1", "web", "a", "b", 1);
@@ -110,11 +112,13 @@ final class MigrationsTest {
     }
 
     private static Op entering(String host) {
-        return Kind.HOSTS.put(host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
+        return Kind.HOSTS.put(
+                host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
     }
 
     private static RegistryState applied(RegistryState state, List<Op> ops) {
-        return state.apply(1, state.index() + 1, new Txn(UUID.randomUUID().toString(), List.of(), ops)).state();
+        return state.apply(1, state.index() + 1, new Txn(UUID.randomUUID().toString(), List.of(), ops))
+                .state();
     }
 
     private static final class OneVoter implements Registry {

@@ -32,7 +32,9 @@ final class MigrationRoutingTest {
         assertEquals(Recovery.TARGET, need("B", OPEN, Kind.INCOMING));
         assertEquals(Recovery.NONE, need("B", OPEN, Kind.NONE), "its offer may be on the way");
         assertEquals(Recovery.TARGET, need("B", OPEN, Kind.RUNNING), "it runs ahead of the commit");
-        assertEquals(Recovery.NONE, recovery("B", Optional.of(COMMITTED), new MachineReport(Kind.RUNNING, Optional.empty()), false));
+        assertEquals(
+                Recovery.NONE,
+                recovery("B", Optional.of(COMMITTED), new MachineReport(Kind.RUNNING, Optional.empty()), false));
         assertEquals(
                 Recovery.NONE,
                 recovery("A", Optional.of(OPEN), new MachineReport(Kind.PAUSED, Optional.of(ATTEMPT)), true));

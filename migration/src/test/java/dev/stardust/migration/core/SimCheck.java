@@ -27,7 +27,10 @@ final class SimCheck {
      * @param killed whether the step was a kill, which alone may lose the VM
      */
     void afterStep(boolean killed) {
-        if (killed && last != null && last.aheadFrom >= 0 && !copies(Kind.RUNNING).contains(last)) {
+        if (killed
+                && last != null
+                && last.aheadFrom >= 0
+                && !copies(Kind.RUNNING).contains(last)) {
             // The only way back that a guest may take: it died before anything of its run was made durable.
             version = last.aheadFrom;
             last = null;
@@ -41,7 +44,7 @@ final class SimCheck {
                     machine.version == version,
                     "a guest runs on memory of version " + machine.version + " though it had come to " + version);
             machine.version = ++version;
- last = machine;
+            last = machine;
         }
         boolean recoverable = recoverable();
         require(
@@ -60,7 +63,8 @@ final class SimCheck {
             SimMachine machine = host.worker.machine;
             if (machine != null) {
                 require(
-                        host.name.equals(placement.host()) && machine.kind == Kind.RUNNING && machine.aheadFrom < 0, "left behind on " + host.name + ": " + machine);
+                        host.name.equals(placement.host()) && machine.kind == Kind.RUNNING && machine.aheadFrom < 0,
+                        "left behind on " + host.name + ": " + machine);
                 require(
                         machine.epoch == placement.epoch() && machine.version == version,
                         "wrong epoch or memory: " + machine);
@@ -82,7 +86,8 @@ final class SimCheck {
     private boolean recoverable() {
         Placement placement = world.placement();
         SimMachine owned = world.worker(placement.host()).machine;
-        if (!copies(Kind.RUNNING).isEmpty() || (owned != null && owned.kind != Kind.INCOMING && owned.version == version)) {
+        if (!copies(Kind.RUNNING).isEmpty()
+                || (owned != null && owned.kind != Kind.INCOMING && owned.version == version)) {
             return true;
         }
         Optional<Attempt> committed = committed();

@@ -75,7 +75,9 @@ final class SimHost {
 
     private void sweep() {
         if (core instanceof MigrationSourceCore source
-                && source.attempt().filter(a -> world.hosts().get(a.target()).isDead()).isPresent()) {
+                && source.attempt()
+                        .filter(a -> world.hosts().get(a.target()).isDead())
+                        .isPresent()) {
             deliver(new Event.TargetEnded());
         }
         MachineReport local = worker.report("");
@@ -148,7 +150,7 @@ final class SimHost {
     private void perform(Effect effect) {
         if (effect instanceof Effect.CommitTxn e) {
             int at = life;
- world.registry.commit(e.txn(), () -> life > at + 1 || (life > at && up), toThisCore());
+            world.registry.commit(e.txn(), () -> life > at + 1 || (life > at && up), toThisCore());
         } else if (effect instanceof Effect.ReadRegistry e) {
             world.registry.read(e, toThisCore());
         } else if (effect instanceof Effect.Tell e) {

@@ -1,6 +1,5 @@
 package dev.stardust.migration.core;
 
-import java.util.function.BooleanSupplier;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Op;
@@ -9,6 +8,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -111,7 +111,7 @@ final class SimRegistry {
                     throw new IllegalArgumentException("migrations only put, not " + op);
                 }
                 Entry old = entries.get(put.key());
- former.put(put.key(), old);
+                former.put(put.key(), old);
                 long created = old == null ? revision : old.createRevision();
                 entries.put(put.key(), new Entry(put.key(), put.value(), created, revision, put.lease()));
             }

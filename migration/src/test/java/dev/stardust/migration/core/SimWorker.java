@@ -58,7 +58,7 @@ final class SimWorker {
         if (world.mutant.trustsOlderBoots()) {
             started.removeAll(unsynced);
         } else if (machine != null && isArriving()) {
- started.add(machine.tag.id());
+            started.add(machine.tag.id());
             assumed.add(machine.tag.id());
         }
         unsynced.clear();
@@ -85,8 +85,9 @@ final class SimWorker {
         }
         Consumer<String> fail = reason -> answer.accept(new Event.WorkerFailed(command, reason));
         Runnable ok = () -> answer.accept(new Event.WorkerDone(command, new WorkerResult.Ok()));
-        Consumer<Boolean> handedOver = yes -> answer.accept(new Event.WorkerDone(command, new WorkerResult.HandedOver(yes)));
-if (world.workerFails()) {
+        Consumer<Boolean> handedOver =
+                yes -> answer.accept(new Event.WorkerDone(command, new WorkerResult.HandedOver(yes)));
+        if (world.workerFails()) {
             later(1, 30, () -> fail.accept("a fault of the simulation"));
         } else if (command instanceof WorkerCommand.Inspect c) {
             int at = life;
@@ -120,10 +121,8 @@ if (world.workerFails()) {
             later(0, 40, () -> resumeTarget(c, ok, fail));
         } else if (command instanceof WorkerCommand.DiscardIncoming c) {
             later(1, 20, () -> {
-                if (machine != null
-                        && machine.taggedBy(c.attempt())
-                        && isArriving()) {
- machine = null;
+                if (machine != null && machine.taggedBy(c.attempt()) && isArriving()) {
+                    machine = null;
                 }
                 ok.run();
             });
@@ -147,7 +146,7 @@ if (world.workerFails()) {
         }
         machine.tag = c.attempt();
         machine.session = c.session();
- machine.handedOver = false;
+        machine.handedOver = false;
         roundsSent = 0;
         ok.run();
     }
@@ -210,7 +209,8 @@ if (world.workerFails()) {
                 && there.taggedBy(attempt)
                 && machine != null
                 && there.session.equals(machine.session)
-                && !there.broken && !there.stopped;
+                && !there.broken
+                && !there.stopped;
         if (connected && world.workerFails()) {
             there.broken = true;
             world.worker(attempt.target()).onBroken.accept("the stream broke");

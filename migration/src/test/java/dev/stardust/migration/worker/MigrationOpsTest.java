@@ -1,6 +1,5 @@
 package dev.stardust.migration.worker;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import static dev.stardust.migration.worker.TestHost.LIMIT_S;
 import static dev.stardust.migration.worker.TestHost.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -9,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -188,7 +188,9 @@ class MigrationOpsTest {
         await(guest.machine().resume());
         beatsAfter(guest, 3);
         Guest target = right.create(null, MEMORY_MIB, BUSY, null);
-        String session = Json.read(session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)), ObjectNode.class)
+        String session = Json.read(
+                        session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)),
+                        ObjectNode.class)
                 .put(MigrationOps.TAKES_OVER, true)
                 .toString();
         guest.ask(MigrationOps.SEND_START, new MigrationOps.SendStart(left.aeronFolder(), session));

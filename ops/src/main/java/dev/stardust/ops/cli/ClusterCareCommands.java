@@ -1,18 +1,18 @@
 package dev.stardust.ops.cli;
 
-import java.util.Arrays;
-import java.nio.channels.FileChannel;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.StandardOpenOption;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintWriter;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,7 +23,8 @@ import picocli.CommandLine.Spec;
 
 /** What {@code stardust cluster} does for encryption, and after a disaster. */
 final class ClusterCareCommands {
-    private static final String LOST_TO_A_BACKUP = "lost: images, snapshots and settings that are newer; VMs on these hosts stay";
+    private static final String LOST_TO_A_BACKUP =
+            "lost: images, snapshots and settings that are newer; VMs on these hosts stay";
 
     private ClusterCareCommands() {}
 
@@ -93,7 +94,8 @@ final class ClusterCareCommands {
         public Integer call() throws IOException {
             if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isOne(file))) {
                 throw new CliException(
-                        CliException.USAGE, file + " is no backup, and only one of those is replaced: name another file");
+                        CliException.USAGE,
+                        file + " is no backup, and only one of those is replaced: name another file");
             }
             Clusters.Backup backup = node.client().ask(Clusters.BACKUP, null);
             write(file, backup);
@@ -201,7 +203,8 @@ final class ClusterCareCommands {
                 throw new CliException(CliException.NOT_FOUND, "there is no file " + file);
             }
             if (!Backup.isOne(file)) {
-                throw new CliException(CliException.REFUSED, file + " is nothing that 'stardust cluster backup' has written");
+                throw new CliException(
+                        CliException.REFUSED, file + " is nothing that 'stardust cluster backup' has written");
             }
             Clusters.Backup backup =
                     SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class);
@@ -224,10 +227,12 @@ final class ClusterCareCommands {
 
         /** It would restore the file at some later start, when nobody thinks of it any more. */
         private void requireNoNode() throws IOException {
-            try (FileChannel lock = FileChannel.open(data.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            try (FileChannel lock =
+                    FileChannel.open(data.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 if (lock.tryLock() == null) {
                     throw new CliException(
-                            CliException.CONFLICT, "the node of " + data + " runs: leave --data out, and it restores the backup now");
+                            CliException.CONFLICT,
+                            "the node of " + data + " runs: leave --data out, and it restores the backup now");
                 }
             }
         }

@@ -86,7 +86,12 @@ final class DeployCommand implements Callable<Integer> {
         Plan result = ApiClient.read(
                 Interruption.noting(
                         "the deployment goes on: 'stardust ps' shows how far it is",
-                        () -> Jobs.await(client, job, "deploy", new JobNews(spec.commandLine().getErr()), state -> detach && state.path("result").has("changes"))),
+                        () -> Jobs.await(
+                                client,
+                                job,
+                                "deploy",
+                                new JobNews(spec.commandLine().getErr()),
+                                state -> detach && state.path("result").has("changes"))),
                 Plan.class);
         output.print(out, result, o -> (detach ? changes(result) : PsCommand.table(result.vms())).print(o));
         return 0;

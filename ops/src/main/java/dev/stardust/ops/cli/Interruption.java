@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+
 /** Tells who ends a command by a signal that its work does not end with it. */
 final class Interruption {
     private Interruption() {}

@@ -73,21 +73,26 @@ final class MigrateCommand implements Callable<Integer> {
             return 0;
         }
         int[] shown = {0};
-        Migration result = Interruption.noting("the migration goes on: 'stardust migrate " + vm + " --cancel' calls it off", () -> Jobs.run(
-                client,
-                Vms.MIGRATE,
-                asked,
-                vm,
-                soFar -> {
-                    for (; shown[0] < soFar.rounds().size(); shown[0]++) {
-                        Round round = soFar.rounds().get(shown[0]);
-                        if (!output.quiet()) {
-                            boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
-                            output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
-                        }
-                    }
-                }, vm));
- output.print(out, result,
+        Migration result = Interruption.noting(
+                "the migration goes on: 'stardust migrate " + vm + " --cancel' calls it off",
+                () -> Jobs.run(
+                        client,
+                        Vms.MIGRATE,
+                        asked,
+                        vm,
+                        soFar -> {
+                            for (; shown[0] < soFar.rounds().size(); shown[0]++) {
+                                Round round = soFar.rounds().get(shown[0]);
+                                if (!output.quiet()) {
+                                    boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
+                                    output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
+                                }
+                            }
+                        },
+                        vm));
+        output.print(
+                out,
+                result,
                 o -> o.printf(
                         "%s runs on %s: %d ms in all, %s sent, paused for %.1f ms%s%n",
                         result.vm(),
@@ -109,7 +114,9 @@ final class MigrateCommand implements Callable<Integer> {
 
     private static Integer number(String option, String text, String unit) {
         if (text != null && !text.matches("[0-9]{1,9}(" + unit + ")?")) {
-            throw new CliException(CliException.USAGE, option + " is like 100" + unit + ", a whole number in that unit, not '" + text + "'");
+            throw new CliException(
+                    CliException.USAGE,
+                    option + " is like 100" + unit + ", a whole number in that unit, not '" + text + "'");
         }
         return text == null ? null : Integer.valueOf(text.replace(unit, ""));
     }

@@ -83,11 +83,15 @@ record Entries(Map<String, String> values, long revision) {
                 all.put(key, value);
             }
         });
-        // A VM that was removed since must not start by its rules. An empty registry is a damaged one, and tells of no removal.
+        // A VM that was removed since must not start by its rules. An empty registry is a damaged one, and tells of no
+        // removal.
         if (!newer.values.isEmpty()) {
             Map<String, String> removed = new TreeMap<>(values);
             removed.keySet().removeAll(newer.values.keySet());
-            new Entries(removed, revision).picture().vms().forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
+            new Entries(removed, revision)
+                    .picture()
+                    .vms()
+                    .forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
         }
         return new Entries(all, revision);
     }

@@ -148,7 +148,10 @@ final class Recoveries implements AutoCloseable {
             return false;
         }
         LOG.warn("restoring the backup in {}, as 'cluster restore --data' has asked", file);
- recover(new Clusters.Recover(true, SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)),
+        recover(
+                new Clusters.Recover(
+                        true,
+                        SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class)),
                 false);
         Files.delete(file);
         return true;
@@ -184,7 +187,10 @@ final class Recoveries implements AutoCloseable {
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             refound(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
-            seat.member().keepers().events().add("cluster", "", "the registry was made anew on this host, from " + from);
+            seat.member()
+                    .keepers()
+                    .events()
+                    .add("cluster", "", "the registry was made anew on this host, from " + from);
             if (waits) {
                 awaitAll(hosts);
             }
@@ -253,7 +259,6 @@ final class Recoveries implements AutoCloseable {
                         Peers.meanwhile(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
                 .toList();
         seat.found(next, entries, () -> aside.forEach(CompletableFuture::join));
-        
     }
 
     private void awaitAll(Set<String> hosts) throws InterruptedException {

@@ -65,7 +65,10 @@ interface Sponsor {
                     e.getMessage().contains("API token")
                             ? "the cluster has another API token than the node that is to join: give --token what 'stardust cluster token' prints"
                                     + " on a member; for a cluster without TLS copy a member's token file to this node, and start it again"
-                            : e.getMessage().replaceFirst("(check|start one with .*) --node$", "MEMBER is host:port of a member's API, like 10.0.0.1:7700"));
+                            : e.getMessage()
+                                    .replaceFirst(
+                                            "(check|start one with .*) --node$",
+                                            "MEMBER is host:port of a member's API, like 10.0.0.1:7700"));
         }
     }
 

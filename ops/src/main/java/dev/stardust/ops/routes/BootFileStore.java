@@ -1,10 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.DiskData;
-import dev.stardust.chunk.manifest.ImageImporter;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;

@@ -108,7 +108,9 @@ final class HostRoutes {
             if (!picture.living().contains(host)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + name + " " + picture.stateOf(host).words() + ": the drain is noted, and begins once it is back; 'stardust node ready " + name + "' calls it off");
+                        "host " + name + " " + picture.stateOf(host).words()
+                                + ": the drain is noted, and begins once it is back; 'stardust node ready " + name
+                                + "' calls it off");
             }
             return member.hostDesk()
                     .look(host)

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.stream.Stream;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
@@ -18,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Why a VM is where it is, and what the cluster would do with it, in words. Pure. */
 public record Reasons(Picture picture, String name) {
@@ -80,7 +80,8 @@ public record Reasons(Picture picture, String name) {
                                         : "its node was stopped, or has only just started")
                         .filter(why ->
                                 !picture.find(Kind.FENCED, place().host()).orElse(false)))
-                .or(() -> Optional.of("none can take it just now").filter(why -> others().allMatch(host -> host.obstacle(demand()).isPresent())))
+                .or(() -> Optional.of("none can take it just now").filter(why -> others().allMatch(
+                                host -> host.obstacle(demand()).isPresent())))
                 .map(why -> "no other host starts it: " + why)
                 .orElse("another host starts it, from "
                         + (vm().ruled().from() == Rules.Origin.SNAPSHOT
@@ -108,10 +109,8 @@ public record Reasons(Picture picture, String name) {
     public Map<String, String> hosts() {
         Demand demand = demand();
         Map<String, String> all = new TreeMap<>();
-        others()
-                .forEach(host -> all.put(
-                        host.name(),
-                        host.obstacle(demand).orElse("has room: " + Math.round(100 * host.load()) + " % full")));
+        others().forEach(host -> all.put(
+                host.name(), host.obstacle(demand).orElse("has room: " + Math.round(100 * host.load()) + " % full")));
         return all;
     }
 

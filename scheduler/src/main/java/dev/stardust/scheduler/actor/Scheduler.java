@@ -224,7 +224,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             WishPlan plan = wish.plan(picture);
             plan.vms().stream().filter(taken::contains).findFirst().ifPresent(vm -> {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "VM " + vm + " is being deployed, or others of its file are: wait until that is over, and try again");
+                        ErrorCode.CONFLICT,
+                        "VM " + vm
+                                + " is being deployed, or others of its file are: wait until that is over, and try again");
             });
             return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
         });

@@ -65,7 +65,8 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         if (catalog.now().mayRunAhead(vm.name())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm.name() + " may run on the target of its migration: wait for that host, or 'stardust node rm' it");
+                    "VM " + vm.name()
+                            + " may run on the target of its migration: wait for that host, or 'stardust node rm' it");
         }
         if (!isGuarded(vm)) {
             return null;

@@ -1,27 +1,29 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.ArrayList;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.spec.Rules;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.spec.Rules;
 import org.junit.jupiter.api.Test;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.VmEntry;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import dev.stardust.vm.catalog.Kind;
+
 final class FailoverPlanTest {
     private static final Placement PLACE = new Placement("source", 1);
 
@@ -29,7 +31,8 @@ final class FailoverPlanTest {
     private static String heir(Op... target) {
         ResolvedSpec spec = new ResolvedSpec(
                 "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
-        Rules always = new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+        Rules always =
+                new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
         List<Op> ops = new ArrayList<>(List.of(
                 host("source"),
                 Kind.FENCED.put("source", true),
@@ -40,7 +43,8 @@ final class FailoverPlanTest {
                 Kind.GUARDS.put("web", new GuardEntry(PLACE, false)),
                 Kind.MIGRATIONS.put("web", new MoveEntry("m1", "target", "open"))));
         ops.addAll(List.of(target));
-        RegistryState state = RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state();
+        RegistryState state =
+                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state();
         return FailoverPlan.of(Picture.of(state), Instant.EPOCH).get(0).to();
     }
 

@@ -1,8 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.io.File;
-import dev.stardust.vm.worker.FileTree;
-import java.util.UUID;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
@@ -29,6 +26,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -44,7 +42,7 @@ import org.slf4j.LoggerFactory;
 public final class LeftMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
     private static final Duration LIFE = Duration.ofDays(1);
-    
+
     private static final long LOOK_EVERY_MS = 60_000;
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
@@ -64,7 +62,7 @@ public final class LeftMemories implements AutoCloseable {
 
     private final Path folder;
     private final Path records;
-    
+
     private final Registry registry;
     private final Catalog catalog;
     private final LocalVmHost host;
@@ -75,7 +73,7 @@ public final class LeftMemories implements AutoCloseable {
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
         this.folder = data.resolve("moved");
         this.records = data.resolve("records");
-        
+
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;
