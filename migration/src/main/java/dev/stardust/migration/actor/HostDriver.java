@@ -39,6 +39,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -55,9 +57,11 @@ public final class HostDriver implements WorkerDriver {
     private final Path aeronFolder;
     private final String endpoint;
     private boolean seals;
+    private BooleanSupplier takesOver = () -> false;
     private Optional<MovingVolumes> volumes = Optional.empty();
     private Optional<PageOffers> offers = Optional.empty();
     private final VmHost vmHost;
+    private final Map<Attempt, CompletableFuture<?>> preparing = new ConcurrentHashMap<>();
     private final Workers workers;
     private final ActorRef<HostActor.Command> host;
 
@@ -154,7 +158,9 @@ public final class HostDriver implements WorkerDriver {
                         .thenCompose(kept -> discard(c.attempt(), new VmEvent.OutgoingDone()));
             }
             if (command instanceof WorkerCommand.PrepareIncoming c) {
-                return prepareIncoming(c);
+                CompletableFuture<WorkerResult> prepared = prepareIncoming(c).toCompletableFuture();
+                preparing.put(c.attempt(), prepared);
+                return prepared.whenComplete((done, failure) -> preparing.remove(c.attempt(), prepared));
             }
             if (command instanceof WorkerCommand.ReceiveAndHold c) {
                 return machine(c.attempt())
@@ -162,7 +168,7 @@ public final class HostDriver implements WorkerDriver {
                         .thenApply(HostDriver::handedOver);
             }
             if (command instanceof WorkerCommand.Withdraw c) {
-                return c.attempt().source().equals(self) ? stopSending(c.attempt()) : stopReceiving(c.attempt());
+                return withdraw(c.attempt());
             }
             if (command instanceof WorkerCommand.ResumeTarget c) {
                 return resumeTarget(c);
@@ -213,6 +219,12 @@ public final class HostDriver implements WorkerDriver {
         return new MachineReport(Kind.RUNNING, Optional.empty());
     }
 
+    /** Tells whether guests may run here ahead of the commit, which all nodes must know of; said before it is used. */
+    public HostDriver takingOver(BooleanSupplier allowed) {
+        takesOver = allowed;
+        return this;
+    }
+
     /** Whether pages cross sealed; said before it is used. */
     public HostDriver sealing(boolean on) {
         seals = on;
@@ -238,6 +250,12 @@ public final class HostDriver implements WorkerDriver {
                 .thenCompose(started -> offers.map(pages -> pages.send(machine, command.session()))
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    /** The tag of a machine is known only once its worker has answered this node. */
+    private CompletionStage<WorkerResult> withdraw(Attempt attempt) {
+        return inspect(new WorkerCommand.Inspect(attempt.vm(), attempt.id()))
+                .thenCompose(known -> attempt.source().equals(self) ? stopSending(attempt) : stopReceiving(attempt));
     }
 
     private CompletionStage<WorkerResult> stopSending(Attempt attempt) {
@@ -352,7 +370,7 @@ public final class HostDriver implements WorkerDriver {
                         new MigrationOps.ReceiveStart(aeronFolder.toString(), endpoint, seals, known),
                         QUICK)
                 .thenApply(reply -> Json.read(reply.path("session").asText(), ObjectNode.class)
-                        .put(MigrationOps.TAKES_OVER, true)
+                        .put(MigrationOps.TAKES_OVER, takesOver.getAsBoolean())
                         .toString());
     }
 
@@ -393,15 +411,18 @@ public final class HostDriver implements WorkerDriver {
 
     private static CompletionStage<Void> runUnlessOver(RemoteMachine machine) {
         return machine.resume().exceptionallyCompose(failure -> machine.status().thenAccept(status -> {
-            if (status.phase() != Phase.ENDED) {
+            if (status.phase() != Phase.ENDED && status.phase() != Phase.FAILED) {
                 throw new CompletionException(Causes.of(failure));
             }
         }));
     }
 
-    /** A late message of an attempt must not end a VM that rests here. */
+    /** Not before its preparation is over, which would leave files behind. A late message of an attempt must not end a VM that rests here. */
     private CompletionStage<WorkerResult> discardIncoming(Attempt attempt) {
-        return vmHost.find(attempt.vm())
+        return preparing
+                .getOrDefault(attempt, CompletableFuture.completedFuture(null))
+                .exceptionally(failure -> null)
+                .thenCompose(over -> vmHost.find(attempt.vm()))
                 .thenCompose(record -> workers.machine(attempt.vm()).isEmpty()
                                 && record.filter(found -> !isArriving(found, attempt))
                                         .isPresent()

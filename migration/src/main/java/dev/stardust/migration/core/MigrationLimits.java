@@ -7,7 +7,7 @@ package dev.stardust.migration.core;
  * @param beatMs how often each side tells the other that it is there
  * @param peerSilentMs how long one side hears nothing of the other before it proposes the abort
  * @param finalTimeoutMs how long pausing and sending the last pages may take
- * @param commitTimeoutMs how long the paused source waits for the commit before it proposes the abort
+ * @param commitTimeoutMs how long the paused source waits for the commit before it has the attempt called off
  * @param pollMs how often the waiting source looks into the registry
  * @param askMs how often the source asks a target that has committed for its word
  * @param retryMs pause before a transaction, a read or a worker's command is tried again

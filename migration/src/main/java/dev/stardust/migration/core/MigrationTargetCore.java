@@ -375,8 +375,6 @@ public final class MigrationTargetCore extends MigrationCore {
         setTimer(SILENT_TIMER, limits.peerSilentMs());
         if (message instanceof PeerMessage.Offer) {
             offered();
-        } else if (message instanceof PeerMessage.Ask) {
-            abort("the source has stopped sending");
         } else if (message instanceof PeerMessage.Aborted aborted) {
             abort(aborted.reason());
         }

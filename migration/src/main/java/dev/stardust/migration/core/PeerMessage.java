@@ -35,6 +35,6 @@ public sealed interface PeerMessage {
      */
     record Gone(Attempt attempt, boolean started, String reason) implements PeerMessage {}
 
-    /** Either: saw that the attempt is aborted. */
+    /** Either: saw that the attempt is aborted. A source that has handed the guest over: wishes that. */
     record Aborted(Attempt attempt, String reason) implements PeerMessage {}
 }

@@ -80,8 +80,10 @@ final class MigrationsTest {
         assertTrue(Picture.of(registry.now()).mayRunAhead("web"));
 
         registry.write(Kind.HOSTS.delete("b"));
-        await("aborted");
-        assertEquals(new WorkerCommand.ResumeSource(ATTEMPT, 1), commands.get(commands.size() - 1));
+        target.awaitAssert(PATIENCE, () -> {
+            assertEquals(new WorkerCommand.ResumeSource(ATTEMPT, 1), commands.get(commands.size() - 1));
+            return null;
+        });
         assertEquals(Optional.empty(), Picture.of(registry.now()).goingTo("web"));
     }
 

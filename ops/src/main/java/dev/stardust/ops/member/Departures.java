@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -94,6 +95,7 @@ public record Departures(Member member) {
         Held lost = Held.on(picture, host).withoutCopies(picture);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "start its node again, or give them up by --force");
+            requireNoneAhead(picture, host);
             if (mayHaveOnlyCopies(picture, member.chunks().currentRing(), host)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
@@ -123,6 +125,19 @@ public record Departures(Member member) {
         });
         write(forgetting(picture, host));
         return lost;
+    }
+
+    /** Their sources go on with them once the host is removed, and its workers may live without its node. */
+    private static void requireNoneAhead(Picture picture, String host) {
+        picture.vms().keySet().stream()
+                .filter(vm -> picture.mayRunAhead(vm) && picture.goingTo(vm).equals(Optional.of(host)))
+                .findFirst()
+                .ifPresent(vm -> {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "VM " + vm + " was migrating to " + picture.hostName(host)
+                                    + " and may run there: start its node again, or switch that host off and give --force");
+                });
     }
 
     /** Whether chunks may be lost with a host that is away. */

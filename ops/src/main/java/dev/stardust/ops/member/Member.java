@@ -557,6 +557,8 @@ public final class Member implements AutoCloseable {
                         workers,
                         host)
                 .sealing(tlsStage().dialsTls())
+                .takingOver(() -> catalog.now().hosts().values().stream()
+                        .allMatch(host -> host.level() >= HostEntry.HANDOVER_LEVEL))
                 .sparing(new PageOffers(leftMemories, chunks::tier, blocking))
                 .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
         return Migrations.create(

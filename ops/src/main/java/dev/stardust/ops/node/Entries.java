@@ -72,27 +72,36 @@ record Entries(Map<String, String> values, long revision) {
                 cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
-    /** These, with the VMs and volumes of a newer one, and with its copies alone: old ones would take the place of what was written since. */
+    /** These, with the VMs and volumes of a newer one, and with its copies and migrations alone: old ones would undo what has happened since. */
     Entries withVmsOf(Entries newer) {
         List<Kind<?>> living = List.of(
-                Kind.HOSTS, Kind.DEPLOYMENTS, Kind.VMS, Kind.PLACEMENTS, Kind.ARRIVALS, Kind.VOLUMES, Kind.REPLICAS);
+                Kind.HOSTS,
+                Kind.DEPLOYMENTS,
+                Kind.VMS,
+                Kind.PLACEMENTS,
+                Kind.ARRIVALS,
+                Kind.VOLUMES,
+                Kind.REPLICAS,
+                Kind.MIGRATIONS);
         Map<String, String> all = new TreeMap<>(values);
-        all.keySet().removeIf(key -> key.startsWith(Kind.REPLICAS.key("")));
+        all.keySet().removeIf(key -> key.startsWith(Kind.REPLICAS.key("")) || key.startsWith(Kind.MIGRATIONS.key("")));
         newer.values.forEach((key, value) -> {
             if (living.stream().anyMatch(kind -> key.startsWith(kind.key("")))) {
                 all.put(key, value);
             }
         });
-        // A VM that was removed since must not start by its rules. An empty registry is a damaged one, and tells of no
-        // removal.
-        if (!newer.values.isEmpty()) {
-            Map<String, String> removed = new TreeMap<>(values);
-            removed.keySet().removeAll(newer.values.keySet());
-            new Entries(removed, revision)
-                    .picture()
-                    .vms()
-                    .forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
-        }
+        return new Entries(all, revision);
+    }
+
+    /** These, where the VMs that a later one lacks do not start by their rules: they were removed. */
+    Entries withoutRulesOfRemoved(Entries later) {
+        Map<String, String> removed = new TreeMap<>(values);
+        removed.keySet().removeAll(later.values.keySet());
+        Map<String, String> all = new TreeMap<>(values);
+        new Entries(removed, revision)
+                .picture()
+                .vms()
+                .forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
         return new Entries(all, revision);
     }
 
@@ -115,7 +124,7 @@ record Entries(Map<String, String> values, long revision) {
         Map<String, String> next = new TreeMap<>(values);
         next.keySet()
                 .removeIf(key -> old
-                        && Stream.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.MIGRATIONS)
+                        && Stream.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS)
                                 .anyMatch(kind -> key.startsWith(kind.key(""))));
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())

@@ -183,7 +183,12 @@ final class Recoveries implements AutoCloseable {
                 : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
-        Entries entries = request.backup() == null ? newest : Entries.of(source).withVmsOf(newest);
+        Entries entries = request.backup() == null
+                ? newest
+                : restored(
+                        source,
+                        newest,
+                        ahead.map(peer -> peer.standing().generation()).orElse(self.generation()));
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             refound(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
@@ -196,6 +201,15 @@ final class Recoveries implements AutoCloseable {
             }
         }
         return entries.outcome(from, hosts);
+    }
+
+    /** A registry that is older than the backup, or damaged, tells of no removal. Revisions begin anew with a generation, whose number is a time. */
+    private static Entries restored(Clusters.Backup backup, Entries newest, long generation) {
+        Entries all = Entries.of(backup).withVmsOf(newest);
+        boolean later = newest.revision() >= backup.revision()
+                || (newest.revision() > 0
+                        && generation >= Instant.parse(backup.made()).getEpochSecond());
+        return later ? all.withoutRulesOfRemoved(newest) : all;
     }
 
     /** Who has the newest registry, unless that is this node. Revisions of different generations say nothing of each other. */

@@ -53,7 +53,8 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public Supplier<CompletionStage<?>> permit(VmRecord vm) {
-        Placement place = catalog.now().placements().get(vm.name());
+        Picture now = catalog.now();
+        Placement place = now.placements().get(vm.name());
         if (vm.state() == VmState.INCOMING) {
             return isGuarded(vm)
                     ? () -> CompletableFuture.completedStage(null)
@@ -62,11 +63,11 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         if (place != null && place.epoch() > vm.epoch() && !place.host().equals(host)) {
             throw elsewhere(vm);
         }
-        if (catalog.now().mayRunAhead(vm.name())) {
+        if (now.mayRunAhead(vm.name())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "VM " + vm.name()
-                            + " may run on the target of its migration: wait for that host, or 'stardust node rm' it");
+                            + " may run on the target of its migration: wait for that host, or switch it off and 'stardust node rm --force' it");
         }
         if (!isGuarded(vm)) {
             return null;

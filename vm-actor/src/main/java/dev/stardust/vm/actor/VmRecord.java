@@ -105,6 +105,10 @@ public record VmRecord(
      * @param marked whether the mark is there
      */
     VmRecord found(String bootId, boolean marked) {
+        if (marked && state.rests() && arrival != null && startedAttempt.isEmpty()) {
+            return startedFor(arrival.attempt(), epoch)
+                    .in(state, reason); // It failed before it was written down as running.
+        }
         return state == VmState.INCOMING
                         && arrival != null
                         && (marked || !arrival.bootId().equals(bootId))

@@ -38,8 +38,11 @@ public record HostEntry(
     /** Of nodes that know rules, fences, events and collections. */
     public static final int UPKEEP_LEVEL = 1;
 
-    /** Of nodes that also know full disks, and kernels that came in bundles. */
-    public static final int LEVEL = 2;
+    /** Of nodes that also know full disks, kernels that came in bundles, and guests that run ahead of a migration's commit. */
+    public static final int HANDOVER_LEVEL = 2;
+
+    /** Of this version. */
+    public static final int LEVEL = HANDOVER_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
