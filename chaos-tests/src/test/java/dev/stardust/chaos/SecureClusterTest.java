@@ -81,7 +81,7 @@ class SecureClusterTest {
             operator.out("run --name gone --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
             operator.out("cluster backup " + folder.resolve("backup"));
             operator.out("rm --force gone");
-            operator.type("cluster backup " + first.data().resolve("token")).refused(2, "is no backup");
+            operator.type("cluster backup " + first.data().resolve("id.json")).refused(2, "is no backup");
             operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data())
                     .refused(4, "runs");
             operator.out("migrate web --to node-3");

@@ -558,7 +558,7 @@ public final class Member implements AutoCloseable {
                         host)
                 .sealing(tlsStage().dialsTls())
                 .takingOver(() -> catalog.now().hosts().values().stream()
-                        .allMatch(host -> host.level() >= HostEntry.HANDOVER_LEVEL))
+                        .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
                 .sparing(new PageOffers(leftMemories, chunks::tier, blocking))
                 .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
         return Migrations.create(
