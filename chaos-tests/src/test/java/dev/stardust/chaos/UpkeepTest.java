@@ -155,7 +155,9 @@ class UpkeepTest {
                                 "name: brief, placement: {prefer: {rack: node-1}}, args: fill_mib=16 rate_mibs=0 random_pct=100 seed=9 disk_read=0 hb_ms=100 run_s=5"))
                 .ok();
         Path log = cluster.nodes().member("node-1").serialLog("brief");
-        LocalCluster.await("it has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(log).last().isPresent());
+        LocalCluster.await("it has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(log)
+                .last()
+                .isPresent());
         Cli.Answer answer = operator.type("migrate brief --to node-2 --bandwidth 1MiB/s");
         // On a busy machine it may have ended before.
         assertTrue(answer.err().matches("(?s).*(was not moved|only a running VM).*"), answer::toString);
