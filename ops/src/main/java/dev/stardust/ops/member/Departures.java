@@ -128,7 +128,7 @@ public record Departures(Member member) {
     }
 
     /** Their sources go on with them once the host is removed, and its workers may live without its node. */
-    private static void requireNoneAhead(Picture picture, String host) {
+    static void requireNoneAhead(Picture picture, String host) {
         picture.vms().keySet().stream()
                 .filter(vm -> picture.mayRunAhead(vm) && picture.goingTo(vm).equals(Optional.of(host)))
                 .findFirst()

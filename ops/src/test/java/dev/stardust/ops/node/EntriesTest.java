@@ -52,6 +52,16 @@ class EntriesTest {
     }
 
     @Test
+    void aMigrationThatIsOpenStaysSoThroughARestoreAndOneOfTheBackupGoes() {
+        Entries restored = new Entries(Map.of("migrations/db", "old"), 7).withVmsOf(new Entries(Map.of("migrations/web", "open"), 9));
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : restored.forNewRegistry(Set.of("a"), true)) {
+            state = after(state, part);
+        }
+        assertEquals(List.of("migrations/web"), state.under("migrations/").stream().map(entry -> entry.key()).toList());
+    }
+
+    @Test
     void aNewRegistryGathersUntilItsHostsAreThereOrItsLeaseEnds() {
         List<List<Op>> parts = new Entries(Map.of(), 1).forNewRegistry(Set.of("a", "b"), false);
         RegistryState state = RegistryState.EMPTY;

@@ -42,4 +42,12 @@ class VmRecordTest {
         VmRecord never = VmRecord.of("vm", SPEC, 1, VmState.INCOMING, "");
         assertEquals(never, never.found("boot-2", true));
     }
+
+    @Test
+    void aMarkedGuestThatFailedBeforeItWasWrittenDownAsRunningCountsAsStarted() {
+        VmRecord failed = VmRecord.incoming("web", null, 2, new VmRecord.Arrival("m1", "boot")).in(VmState.FAILED, "its worker died");
+        assertEquals(failed, failed.found("boot", false));
+        VmRecord found = failed.found("boot", true);
+        assertEquals(List.of("m1", VmState.FAILED, "its worker died"), List.of(found.startedAttempt(), found.state(), found.reason()));
+    }
 }
