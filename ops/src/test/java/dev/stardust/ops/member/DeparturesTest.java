@@ -1,35 +1,40 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.spec.Boot;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.List;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import org.junit.jupiter.api.Test;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.VmEntry;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
 class DeparturesTest {
     @Test
     void aHostOnWhichAMigratingVmMayRunIsNotRemovedUnasked() {
         ResolvedSpec spec = new ResolvedSpec(
                 "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
         List<Op> ops = List.of(
-                Kind.HOSTS.put("b", new HostEntry("beta", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2)),
+                Kind.HOSTS.put(
+                        "b", new HostEntry("beta", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2)),
                 Kind.VMS.put("web", new VmEntry(spec, "", "", null, null)),
                 Kind.MIGRATIONS.put("web", new MoveEntry("m1", "b", "open")));
-        Picture picture = Picture.of(RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
+        Picture picture = Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
 
-        ClusterException refusal = assertThrows(ClusterException.class, () -> Departures.requireNoneAhead(picture, "b"));
+        ClusterException refusal =
+                assertThrows(ClusterException.class, () -> Departures.requireNoneAhead(picture, "b"));
         assertTrue(refusal.getMessage().matches("VM web was migrating to beta .*--force"), refusal::getMessage);
         Departures.requireNoneAhead(picture, "another");
     }

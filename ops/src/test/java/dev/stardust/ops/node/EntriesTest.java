@@ -53,12 +53,15 @@ class EntriesTest {
 
     @Test
     void aMigrationThatIsOpenStaysSoThroughARestoreAndOneOfTheBackupGoes() {
-        Entries restored = new Entries(Map.of("migrations/db", "old"), 7).withVmsOf(new Entries(Map.of("migrations/web", "open"), 9));
+        Entries restored = new Entries(Map.of("migrations/db", "old"), 7)
+                .withVmsOf(new Entries(Map.of("migrations/web", "open"), 9));
         RegistryState state = RegistryState.EMPTY;
         for (List<Op> part : restored.forNewRegistry(Set.of("a"), true)) {
             state = after(state, part);
         }
-        assertEquals(List.of("migrations/web"), state.under("migrations/").stream().map(entry -> entry.key()).toList());
+        assertEquals(
+                List.of("migrations/web"),
+                state.under("migrations/").stream().map(entry -> entry.key()).toList());
     }
 
     @Test

@@ -105,7 +105,7 @@ public record VmRecord(
      * @param marked whether the mark is there
      */
     VmRecord found(String bootId, boolean marked) {
-        if (marked && state.rests() && arrival != null && startedAttempt.isEmpty()) {
+        if (marked && state == VmState.FAILED && arrival != null && startedAttempt.isEmpty()) {
             return startedFor(arrival.attempt(), epoch)
                     .in(state, reason); // It failed before it was written down as running.
         }

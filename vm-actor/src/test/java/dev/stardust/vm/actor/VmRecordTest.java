@@ -35,7 +35,7 @@ class VmRecordTest {
 
     @Test
     void whatIsNotOnItsWayInIsLeftAsItIs() {
-        for (VmState state : List.of(VmState.RUNNING, VmState.STOPPED, VmState.FAILED, VmState.OUTGOING)) {
+        for (VmState state : List.of(VmState.RUNNING, VmState.STOPPED, VmState.OUTGOING)) {
             VmRecord record = COMING.in(state, "");
             assertEquals(record, record.found("boot-2", true));
         }
@@ -45,9 +45,11 @@ class VmRecordTest {
 
     @Test
     void aMarkedGuestThatFailedBeforeItWasWrittenDownAsRunningCountsAsStarted() {
-        VmRecord failed = VmRecord.incoming("web", null, 2, new VmRecord.Arrival("m1", "boot")).in(VmState.FAILED, "its worker died");
+        VmRecord failed = COMING.in(VmState.FAILED, "its worker died");
         assertEquals(failed, failed.found("boot", false));
         VmRecord found = failed.found("boot", true);
-        assertEquals(List.of("m1", VmState.FAILED, "its worker died"), List.of(found.startedAttempt(), found.state(), found.reason()));
+        assertEquals(
+                List.of("attempt-1", VmState.FAILED, "its worker died"),
+                List.of(found.startedAttempt(), found.state(), found.reason()));
     }
 }

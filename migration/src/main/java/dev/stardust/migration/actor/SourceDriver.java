@@ -1,0 +1,182 @@
+package dev.stardust.migration.actor;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.core.WorkerCommand;
+import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.migration.worker.MigrationOps;
+import dev.stardust.vm.actor.MigrationTag;
+import dev.stardust.vm.actor.VmEvent;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+
+/** Does a host's part for VMs that leave it. */
+final class SourceDriver {
+    private final HostCopies copies;
+
+    SourceDriver(HostCopies copies) {
+        this.copies = copies;
+    }
+
+    CompletionStage<String> offered(String vm, String spec) {
+        return copies.lookup(vm)
+                .thenAccept(kept -> kept.ifPresent(SourceDriver::requireRunning))
+                .thenCompose(runs -> copies.vmHost.find(vm))
+                .thenApply(record -> record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class)))
+                .thenApply(copies.vmHost::made)
+                .thenCompose(is -> copies.volumes
+                        .map(moving -> moving.offered(is))
+                        .orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
+    }
+
+    private static void requireRunning(VmRecord vm) {
+        if (vm.state() != VmState.RUNNING) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + vm.name() + " is " + vm.state().label() + ": only a running VM can be migrated");
+        }
+    }
+
+    CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
+        return copies.machine(attempt)
+                .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), HostCopies.QUICK)
+                .exceptionally(failure -> {
+                    throw new IllegalStateException(
+                            "its worker limits no bandwidth: if an older Stardust started the VM, restart that once",
+                            failure);
+                });
+    }
+
+    CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command) {
+        Attempt attempt = command.attempt();
+        RemoteMachine machine = machineAt(attempt.vm(), attempt.epoch());
+        CompletionStage<?> able = !copies.seals
+                ? CompletableFuture.completedStage(null)
+                : machine.request(MigrationOps.SEALS, Map.of(), HostCopies.QUICK)
+                        .exceptionally(failure -> {
+                            throw new IllegalStateException(
+                                    "its worker cannot encrypt: if an older Stardust started the VM, restart that once",
+                                    failure);
+                        });
+        return able.thenCompose(known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
+                .thenCompose(begun -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
+                .thenCompose(tagged -> machine.request(
+                        MigrationOps.SEND_START,
+                        new MigrationOps.SendStart(copies.aeronFolder.toString(), command.session()),
+                        HostCopies.QUICK))
+                .thenCompose(started -> copies.offers
+                        .map(pages -> pages.send(machine, command.session()))
+                        .orElseGet(() -> CompletableFuture.completedStage(null)))
+                .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    private RemoteMachine machineAt(String vm, long epoch) {
+        return copies.workers
+                .machine(vm)
+                .filter(m -> m.epoch() == epoch)
+                .orElseThrow(() -> new IllegalStateException("VM " + vm + " does not run here at epoch " + epoch));
+    }
+
+    private static RuntimeException unslowed(Throwable failure, WorkerCommand.Round round) {
+        boolean unknown =
+                Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.BAD_REQUEST;
+        return round.slowing() != null && unknown
+                ? new IllegalStateException(
+                        "not converging, and its worker slows no guest: raise --max-downtime, or restart the VM once, which an older Stardust started",
+                        failure)
+                : new CompletionException(Causes.of(failure));
+    }
+
+    private static WorkerResult round(JsonNode reply) {
+        return new WorkerResult.Round(Json.read(reply.toString(), RoundStats.class));
+    }
+
+    CompletionStage<WorkerResult> stopSending(Attempt attempt) {
+        Optional<RemoteMachine> machine = copies.workers.machine(attempt.vm());
+        return machine.filter(found -> HostCopies.belongsTo(found.tag(), attempt))
+                .map(found -> found.request(MigrationOps.SEND_STOP, Map.of(), HostCopies.QUICK)
+                        .thenApply(HostCopies::handedOver))
+                .orElseGet(() -> CompletableFuture.completedStage(new WorkerResult.HandedOver(machine.isEmpty())));
+    }
+
+    CompletionStage<WorkerResult> resumeSource(WorkerCommand.ResumeSource command) {
+        Attempt attempt = command.attempt();
+        Optional<RemoteMachine> found = copies.workers.machine(attempt.vm());
+        if (found.isEmpty()) {
+            return restsHere(command);
+        }
+        RemoteMachine machine = found.get();
+        return machine.request(MigrationOps.SEND_STOP, Map.of(), HostCopies.QUICK)
+                .thenCompose(stopped -> copies.lookup(attempt.vm()))
+                .thenCompose(record -> {
+                    VmRecord back = record.orElseThrow(
+                                    () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
+                            .at(command.epoch());
+                    return copies.vmHost
+                            .save(back.in(VmState.RUNNING, ""))
+                            .thenCompose(saved -> copies.withVolumes(moving -> moving.stays(back)))
+                            .thenCompose(kept -> machine.place(command.epoch(), ""))
+                            .thenCompose(placed -> machine.resume())
+                            .thenCompose(runs -> copies.stepIfApplies(
+                                    attempt.vm(), new VmEvent.OutgoingAborted("the migration did not happen"), back));
+                })
+                .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    /** Its guest has ended meanwhile, or the VM was removed. */
+    private CompletionStage<WorkerResult> restsHere(WorkerCommand.ResumeSource command) {
+        return copies.lookup(command.attempt().vm())
+                .thenCompose(record -> record.filter(kept -> kept.epoch() < command.epoch())
+                        .map(kept -> kept.at(command.epoch()))
+                        .map(back -> copies.vmHost
+                                .save(back)
+                                .thenCompose(saved -> copies.stepIfApplies(
+                                        back.name(), new VmEvent.MachineFailed("its machine is gone"), back)))
+                        .orElseGet(() -> CompletableFuture.completedStage(null)))
+                .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    private CompletionStage<?> keepForTheWayBack(Attempt attempt) {
+        Optional<RemoteMachine> machine =
+                copies.workers.machine(attempt.vm()).filter(found -> HostCopies.belongsTo(found.tag(), attempt));
+        return copies.lookup(attempt.vm())
+                .thenCompose(record -> copies.offers.isEmpty() || machine.isEmpty() || record.isEmpty()
+                        ? CompletableFuture.completedStage(null)
+                        : copies.offers.get().left().keep(record.get().spec(), machine.get()));
+    }
+
+    CompletionStage<WorkerResult> sendRound(WorkerCommand.Round command) {
+        return copies.machine(command.attempt())
+                .request(
+                        MigrationOps.SEND_ROUND,
+                        new MigrationOps.Round(command.round(), command.slowing()),
+                        HostCopies.LONG)
+                .exceptionally(failure -> {
+                    throw unslowed(failure, command);
+                })
+                .thenApply(SourceDriver::round);
+    }
+
+    CompletionStage<WorkerResult> sendFinal(Attempt attempt) {
+        return copies.machine(attempt)
+                .request(MigrationOps.SEND_FINAL, Map.of(), HostCopies.LONG)
+                .thenApply(SourceDriver::round);
+    }
+
+    CompletionStage<WorkerResult> discard(Attempt attempt) {
+        return keepForTheWayBack(attempt).thenCompose(kept -> copies.discard(attempt, new VmEvent.OutgoingDone()));
+    }
+}

@@ -1,0 +1,180 @@
+package dev.stardust.migration.actor;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.WorkerCommand;
+import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.migration.worker.MigrationOps;
+import dev.stardust.vm.actor.BootId;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.MigrationTag;
+import dev.stardust.vm.actor.VmEvent;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.MachineInfo;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Does a host's part for VMs that come to it. */
+final class TargetDriver {
+    private final HostCopies copies;
+    private final Map<Attempt, CompletableFuture<?>> preparing = new ConcurrentHashMap<>();
+
+    TargetDriver(HostCopies copies) {
+        this.copies = copies;
+    }
+
+    CompletionStage<WorkerResult> prepare(WorkerCommand.PrepareIncoming command) {
+        CompletableFuture<WorkerResult> prepared = prepareIncoming(command).toCompletableFuture();
+        preparing.put(command.attempt(), prepared);
+        return prepared.whenComplete((done, failure) -> preparing.remove(command.attempt(), prepared));
+    }
+
+    CompletionStage<WorkerResult> hold(Attempt attempt) {
+        return copies.machine(attempt)
+                .request(MigrationOps.RECEIVE_HOLD, Map.of(), HostCopies.LONG)
+                .thenApply(HostCopies::handedOver);
+    }
+
+    private CompletionStage<WorkerResult> prepareIncoming(WorkerCommand.PrepareIncoming command) {
+        Attempt attempt = command.attempt();
+        VmRecord record = VmRecord.incoming(
+                attempt.vm(),
+                Json.read(command.spec(), ResolvedSpec.class),
+                attempt.epoch() + 1,
+                new VmRecord.Arrival(attempt.id(), BootId.current()));
+        return copies.lookup(attempt.vm())
+                .thenCompose(before -> {
+                    if (before.isPresent()
+                            || copies.workers.machine(attempt.vm()).isPresent()) {
+                        throw new IllegalStateException(
+                                "host " + copies.self + " holds another copy of VM " + attempt.vm());
+                    }
+                    return copies.offers
+                            .map(pages -> receiveSparing(pages, record, command))
+                            .orElseGet(() ->
+                                    incoming(record, command).thenCompose(machine -> receive(machine, List.of())));
+                })
+                .thenApply(WorkerResult.Session::new);
+    }
+
+    private CompletionStage<String> receiveSparing(
+            PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
+        CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec());
+        return incoming(record, command)
+                .thenCompose(machine ->
+                        gathered.thenCompose(offer -> pages.receive(offer, machine, known -> receive(machine, known))))
+                .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
+    }
+
+    private CompletionStage<RemoteMachine> incoming(VmRecord record, WorkerCommand.PrepareIncoming command) {
+        return copies.vmHost
+                .save(record)
+                .thenCompose(saved -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
+                .thenCompose(
+                        made -> copies.vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))
+                .thenCompose(machine -> copies.takeIn(record, machine).thenApply(in -> machine));
+    }
+
+    private CompletionStage<String> receive(RemoteMachine machine, List<String> known) {
+        return machine.request(
+                        MigrationOps.RECEIVE_START,
+                        new MigrationOps.ReceiveStart(
+                                copies.aeronFolder.toString(), copies.endpoint, copies.seals, known),
+                        HostCopies.QUICK)
+                .thenApply(reply -> Json.read(reply.path("session").asText(), ObjectNode.class)
+                        .put(MigrationOps.TAKES_OVER, copies.takesOver.getAsBoolean())
+                        .toString());
+    }
+
+    CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {
+        RemoteMachine machine = copies.workers
+                .machine(attempt.vm())
+                .filter(found -> HostCopies.belongsTo(found.tag(), attempt))
+                .orElse(null);
+        WorkerResult none = new WorkerResult.HandedOver(false);
+        if (machine == null) {
+            return CompletableFuture.completedStage(none);
+        }
+        return ifKnown(machine, MigrationOps.RECEIVE_STOP)
+                .thenCompose(reply -> reply.path("broken").asBoolean()
+                        ? machine.destroy().thenApply(gone -> none)
+                        : CompletableFuture.completedStage(HostCopies.handedOver(reply)));
+    }
+
+    /** For operations that there is no need of in a worker so old that it does not know them. */
+    private static CompletionStage<JsonNode> ifKnown(RemoteMachine machine, String operation) {
+        return machine.request(operation, Map.of(), HostCopies.QUICK).exceptionally(failure -> {
+            if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP) {
+                return MissingNode.getInstance();
+            }
+            throw new CompletionException(Causes.of(failure));
+        });
+    }
+
+    /** Written down first: once a guest may have run here nobody takes its VM back. Unsynced: docs/decisions.md. */
+    CompletionStage<WorkerResult> resumeTarget(WorkerCommand.ResumeTarget command) {
+        Attempt attempt = command.attempt();
+        RemoteMachine machine = copies.workers
+                .machine(attempt.vm())
+                .orElseThrow(() -> new IllegalStateException("the machine of VM " + attempt.vm() + " is gone"));
+        return copies.lookup(attempt.vm())
+                .thenCompose(record -> {
+                    VmRecord now = record.orElseThrow(
+                                    () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
+                            .startedFor(attempt.id(), command.epoch());
+                    return copies.vmHost
+                            .markStarted(attempt.vm())
+                            .thenCompose(marked -> runUnlessOver(machine))
+                            .thenCompose(runs -> ifKnown(machine, MigrationOps.RECEIVE_SETTLE))
+                            .thenCompose(settled -> machine.place(command.epoch(), ""))
+                            .thenCompose(placed ->
+                                    copies.stepIfApplies(attempt.vm(), new VmEvent.IncomingDone(command.epoch()), now));
+                })
+                .thenCompose(done -> machine.status())
+                .thenApply(status -> {
+                    // A VM that was still on its way in has not minded what was told of its machine.
+                    copies.host.tell(new HostActor.MachineTold(
+                            new MachineInfo(attempt.vm(), command.epoch(), "", status.phase(), status.reason())));
+                    return new WorkerResult.Ok();
+                });
+    }
+
+    private static CompletionStage<Void> runUnlessOver(RemoteMachine machine) {
+        return machine.resume().exceptionallyCompose(failure -> machine.status().thenAccept(status -> {
+            if (status.phase() != Phase.ENDED && status.phase() != Phase.FAILED) {
+                throw new CompletionException(Causes.of(failure));
+            }
+        }));
+    }
+
+    /** Not before its preparation is over, which would leave files behind. A late message of an attempt must not end a VM that rests here. */
+    CompletionStage<WorkerResult> discardIncoming(Attempt attempt) {
+        return preparing
+                .getOrDefault(attempt, CompletableFuture.completedFuture(null))
+                .exceptionally(failure -> null)
+                .thenCompose(over -> copies.vmHost.find(attempt.vm()))
+                .thenCompose(record -> copies.workers.machine(attempt.vm()).isEmpty()
+                                && record.filter(found -> !isArriving(found, attempt))
+                                        .isPresent()
+                        ? CompletableFuture.completedStage(new WorkerResult.Ok())
+                        : copies.discard(attempt, new VmEvent.IncomingAborted()));
+    }
+
+    private static boolean isArriving(VmRecord record, Attempt attempt) {
+        return record.arrival() != null
+                && record.arrival().attempt().equals(attempt.id())
+                && (record.startedAttempt().isEmpty() || !record.state().rests());
+    }
+}
