@@ -242,7 +242,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         }
         Attempt attempt = message.attempt();
         Run run = runs.get(attempt.vm());
-        switch (MigrationRouting.route(message, run != null)) {
+        switch (MigrationRouting.route(self, message, run != null)) {
             case TO_CORE -> {
                 if (run.source && tellsOfRunning(message)) {
                     book.runsAgain(run.attempt);

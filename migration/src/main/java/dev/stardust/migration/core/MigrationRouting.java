@@ -29,6 +29,15 @@ public final class MigrationRouting {
         TARGET
     }
 
+    /** As the other; and a host that hears that a VM was taken back from it clears away what it had got. */
+    public static Route route(String self, PeerMessage message, boolean hasCore) {
+        return !hasCore
+                        && message instanceof PeerMessage.Aborted
+                        && message.attempt().target().equals(self)
+                ? Route.RECOVER_TARGET
+                : route(message, hasCore);
+    }
+
     public static Route route(PeerMessage message, boolean hasCore) {
         if (hasCore) {
             return Route.TO_CORE;

@@ -260,7 +260,7 @@ public final class MigrationSourceCore extends SourceEnding {
 
     private void poll() {
         if (handover == Handover.YES) {
-            // The first is for a target that is at work, the second for one that was restarted.
+            // The second is for an older target that was restarted.
             tell(attempt.target(), new PeerMessage.Aborted(attempt, abortReason));
             tell(attempt.target(), new PeerMessage.Ask(attempt));
         }

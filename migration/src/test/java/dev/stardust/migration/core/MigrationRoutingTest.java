@@ -23,6 +23,13 @@ final class MigrationRoutingTest {
     }
 
     @Test
+    void theEndOfAnAttemptWakesItsTargetAndNotItsSource() {
+        PeerMessage aborted = new PeerMessage.Aborted(ATTEMPT, "taken back");
+        assertEquals(Route.RECOVER_TARGET, MigrationRouting.route("B", aborted, false));
+        assertEquals(Route.DROP, MigrationRouting.route("A", aborted, false));
+    }
+
+    @Test
     void onlyWhatWasLeftBehindIsRecovered() {
         assertEquals(Recovery.SOURCE, need("A", COMMITTED, Kind.PAUSED));
         assertEquals(Recovery.SOURCE, need("A", OPEN, Kind.RUNNING));

@@ -112,7 +112,7 @@ final class SimHost {
         if (!up) {
             return;
         }
-        switch (MigrationRouting.route(message, hasCore())) {
+        switch (MigrationRouting.route(name, message, hasCore())) {
             case TO_CORE -> deliver(new Event.Peer(message));
             case NEW_TARGET -> {
                 begin(MigrationTargetCore.answering(message, world.limits));
