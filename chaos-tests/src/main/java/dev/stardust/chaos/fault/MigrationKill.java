@@ -177,6 +177,14 @@ public final class MigrationKill {
         if (!wrong.isEmpty()) {
             return wrong;
         }
+        // A target that is back in time is offered the VM again.
+        if (cluster.api()
+                .get("/vms/" + plan.vm() + "/explanation")
+                .path("balance")
+                .asText()
+                .contains("on its way")) {
+            wrong.add("its migration is not over");
+        }
         String owner = vm.path("host").asText();
         String state = vm.path("state").asText();
         if (state.equals("running")) {
