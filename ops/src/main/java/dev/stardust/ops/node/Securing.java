@@ -40,7 +40,7 @@ final class Securing {
     }
 
     Clusters.Token token(Integer seconds) {
-        if (seat.identity().cluster().isEmpty()) {
+        if (keys.credentials() == null && seat.identity().cluster().isEmpty()) {
             seat.member(); // Says that there is no cluster.
         }
         int life = Objects.requireNonNullElse(seconds, USUAL_TOKEN_S);
