@@ -124,9 +124,13 @@ final class HostCopies {
         return Json.read(MigrationTag.attempt(tag), Attempt.class);
     }
 
+    /** The VM's machine here, if it is part of that attempt. */
+    Optional<RemoteMachine> tagged(Attempt attempt) {
+        return workers.machine(attempt.vm()).filter(m -> belongsTo(m.tag(), attempt));
+    }
+
     RemoteMachine machine(Attempt attempt) {
-        return workers.machine(attempt.vm())
-                .filter(m -> belongsTo(m.tag(), attempt))
+        return tagged(attempt)
                 .orElseThrow(() -> new IllegalStateException(
                         "the machine of VM " + attempt.vm() + " is not part of this migration any more"));
     }

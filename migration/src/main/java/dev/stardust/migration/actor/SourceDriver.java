@@ -150,8 +150,7 @@ final class SourceDriver {
     }
 
     private CompletionStage<?> keepForTheWayBack(Attempt attempt) {
-        Optional<RemoteMachine> machine =
-                copies.workers.machine(attempt.vm()).filter(found -> HostCopies.belongsTo(found.tag(), attempt));
+        Optional<RemoteMachine> machine = copies.tagged(attempt);
         return copies.lookup(attempt.vm())
                 .thenCompose(record -> copies.offers.isEmpty() || machine.isEmpty() || record.isEmpty()
                         ? CompletableFuture.completedStage(null)

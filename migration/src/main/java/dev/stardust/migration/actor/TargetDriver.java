@@ -99,10 +99,7 @@ final class TargetDriver {
     }
 
     CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {
-        RemoteMachine machine = copies.workers
-                .machine(attempt.vm())
-                .filter(found -> HostCopies.belongsTo(found.tag(), attempt))
-                .orElse(null);
+        RemoteMachine machine = copies.tagged(attempt).orElse(null);
         WorkerResult none = new WorkerResult.HandedOver(false);
         if (machine == null) {
             return CompletableFuture.completedStage(none);

@@ -80,8 +80,7 @@ public record Reasons(Picture picture, String name) {
                                         : "its node was stopped, or has only just started")
                         .filter(why ->
                                 !picture.find(Kind.FENCED, place().host()).orElse(false)))
-                .or(() -> Optional.of("none can take it just now").filter(why -> others().allMatch(
-                                host -> host.obstacle(demand()).isPresent())))
+                .or(() -> Optional.of("none can take it just now").filter(why -> !hasHeir()))
                 .map(why -> "no other host starts it: " + why)
                 .orElse("another host starts it, from "
                         + (vm().ruled().from() == Rules.Origin.SNAPSHOT
@@ -120,5 +119,10 @@ public record Reasons(Picture picture, String name) {
 
     private Stream<HostView> others() {
         return HostView.of(picture).stream().filter(host -> !host.id().equals(place().host()));
+    }
+
+    private boolean hasHeir() {
+        Demand demand = demand();
+        return others().anyMatch(host -> host.obstacle(demand).isEmpty());
     }
 }
