@@ -28,10 +28,11 @@ interface Contender {
      * What the mover itself reports.
      *
      * @param totalMs from the order to the end
+     * @param sendingMs of that, what was left when the target had its machine
      * @param ramBytes memory sent, as the mover counts it
      * @param diskBytes disk blocks sent
-     * @param pausedUs how long the mover says that the guest was paused
+     * @param pausedUs how long the guest was paused: by QEMU's own times where that runs it, else as the source's node saw it
      * @param note what else there is to say of it, for the log
      */
-    record Moved(long totalMs, long ramBytes, long diskBytes, long pausedUs, String note) {}
+    record Moved(long totalMs, long sendingMs, long ramBytes, long diskBytes, long pausedUs, String note) {}
 }

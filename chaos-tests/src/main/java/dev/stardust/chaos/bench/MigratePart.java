@@ -7,7 +7,6 @@ import dev.stardust.chaos.bench.MigrateBench.Result;
 import dev.stardust.chaos.bench.StardustContender.Known;
 import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.ops.demo.LocalCluster;
@@ -84,8 +83,8 @@ final class MigratePart implements Callable<Integer> {
         report.add(MigrateReport.times(results));
         report.add(MigrateReport.bytes(results));
         if (withQemu()) {
-            report.add("QEMU: `" + String.join(" ", Microvm.MACHINE) + "`, max-bandwidth 10 GB/s, downtime-limit "
-                    + downtimeMs + " ms unless said otherwise.");
+            report.add("QEMU: `" + String.join(" ", PeerMachine.here().words())
+                    + "`, max-bandwidth 10 GB/s, downtime-limit " + downtimeMs + " ms unless said otherwise.");
         }
         String complaints = MigrateReport.complaints(results);
         if (!complaints.isEmpty()) {
@@ -94,7 +93,9 @@ final class MigratePart implements Callable<Integer> {
         if (!onlyPeers) {
             report.write(Report.home());
         }
-        return complaints.isEmpty() ? 0 : ToolException.INTERNAL;
+        // What goes wrong with a peer is a finding.
+        results.keySet().removeIf(name -> !name.startsWith("Stardust"));
+        return MigrateReport.complaints(results).isEmpty() ? 0 : ToolException.INTERNAL;
     }
 
     private boolean withQemu() {
@@ -121,9 +122,7 @@ final class MigratePart implements Callable<Integer> {
                         ToolException.REFUSED, program + " is missing: apt-get install iproute2 util-linux");
             }
         }
-        if (withQemu()) {
-            GuestRunner.requireKvm("a migration of QEMU's", "; leave it out with --peers none");
-        }
+
         if (withQemu() && !External.present(Microvm.PROGRAM)) {
             throw new ToolException(
                     ToolException.REFUSED,
@@ -181,11 +180,11 @@ final class MigratePart implements Callable<Integer> {
 
     private void addQemu(Map<Contender, Integer> all, Network network, Path folder, Path image) throws IOException {
         List<Namespace> hosts = List.of(network.add("qemu-1"), network.add("qemu-2"));
-        int khz = Microvm.tscKhz();
+        PeerMachine machine = PeerMachine.here();
         int fewer = Math.max(1, rounds / VARIANT_SHARE);
-        all.put(new QemuContender("QEMU", folder.resolve("q1"), image, hosts, khz, downtimeMs, false), rounds);
+        all.put(new QemuContender("QEMU", folder.resolve("q1"), image, hosts, machine, downtimeMs, false), rounds);
         all.put(
-                new QemuContender("QEMU, idle", folder.resolve("q4"), image, hosts, khz, downtimeMs, false).idle(),
+                new QemuContender("QEMU, idle", folder.resolve("q4"), image, hosts, machine, downtimeMs, false).idle(),
                 rounds);
         all.put(
                 new QemuContender(
@@ -193,12 +192,12 @@ final class MigratePart implements Callable<Integer> {
                         folder.resolve("q2"),
                         image,
                         hosts,
-                        khz,
+                        machine,
                         QEMU_DEFAULT_DOWNTIME_MS,
                         false),
                 fewer);
         all.put(
-                new QemuContender("QEMU, multifd zstd", folder.resolve("q3"), image, hosts, khz, downtimeMs, true),
+                new QemuContender("QEMU, multifd zstd", folder.resolve("q3"), image, hosts, machine, downtimeMs, true),
                 fewer);
     }
 }

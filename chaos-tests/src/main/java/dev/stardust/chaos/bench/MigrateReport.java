@@ -16,9 +16,9 @@ final class MigrateReport {
             + " and writes its disk (" + GuestSpec.DISK_MIB
             + " MiB) at 256 KiB/s, reading each block back. It checks all"
             + " itself: \"right\" means no error, no heartbeat missing or twice, disk blocks read back since.\n\n"
-            + "*Total* is what the mover reports, from its order until the guest runs on the target. *Downtime* is what the guest saw: the largest"
+            + "*Total* is from the order until the guest runs on the target, whose machine has to be made; *sending* is the part that the rounds take, as the mover reports it. *Downtime* is what the guest saw: the largest"
             + " time between two signs of life less the sleep asked for, from the last heartbeat before to the second"
-            + " after; *quiet* is the same in the second before, the machine's own noise. *Wire* is what the source"
+            + " after; *quiet* is the same in the second before, the machine's own noise. An emulated guest's clock stops with it: there see *paused*, from the stop of one QEMU until the other runs, by their own times. *Wire* is what the source"
             + " sent, counted at its veth, less the idle traffic of the second before; *back* what it received."
             + " *RAM* and *disk* are what the mover sent of each. Stardust moves the blocks that the guest has written;"
             + " QEMU's two ends share the disk's file.";
@@ -28,7 +28,17 @@ final class MigrateReport {
     /** Times: a row a contender. */
     static ReportTable times(Map<String, Result> results) {
         ReportTable table = new ReportTable(
-                "", "right", "total ms", "worst", "downtime ms", "worst", "paused ms", "worst", "quiet ms", "worst");
+                "",
+                "right",
+                "total ms",
+                "worst",
+                "sending ms",
+                "downtime ms",
+                "worst",
+                "paused ms",
+                "worst",
+                "quiet ms",
+                "worst");
         results.forEach((name, r) -> {
             Summary total = of(r, s -> s.moved().totalMs());
             Summary down = of(r, s -> s.verdict().gapUs());
@@ -39,6 +49,7 @@ final class MigrateReport {
                     r.right() + " of " + r.done(),
                     scaled(total.median(), 1, 0),
                     scaled(total.worst(), 1, 0),
+                    scaled(of(r, s -> s.moved().sendingMs()).median(), 1, 0),
                     scaled(down.median(), 1e3, 1),
                     scaled(down.worst(), 1e3, 1),
                     scaled(paused.median(), 1e3, 1),

@@ -25,7 +25,7 @@ final class QemuContender implements Contender {
     private final Path folder;
     private final Path image;
     private final Namespace[] hosts;
-    private final int tscKhz;
+    private final PeerMachine machine;
     private final int downtimeMs;
     private final boolean multifdZstd;
     private boolean busy = true;
@@ -41,7 +41,6 @@ final class QemuContender implements Contender {
      * @param folder an empty one of its own
      * @param image the disk that each fresh guest gets a copy of
      * @param hosts two namespaces
-     * @param tscKhz the guest's TSC frequency, which it must be told
      * @param downtimeMs QEMU's downtime-limit
      * @param multifdZstd whether pages go compressed through several channels
      */
@@ -50,7 +49,7 @@ final class QemuContender implements Contender {
             Path folder,
             Path image,
             List<Namespace> hosts,
-            int tscKhz,
+            PeerMachine machine,
             int downtimeMs,
             boolean multifdZstd)
             throws IOException {
@@ -58,7 +57,7 @@ final class QemuContender implements Contender {
         this.folder = Files.createDirectories(folder);
         this.image = image;
         this.hosts = hosts.toArray(Namespace[]::new);
-        this.tscKhz = tscKhz;
+        this.machine = machine;
         this.downtimeMs = downtimeMs;
         this.multifdZstd = multifdZstd;
         GuestSpec.writeKernel(folder.resolve("guest.elf"));
@@ -71,7 +70,7 @@ final class QemuContender implements Contender {
 
     @Override
     public void start() throws IOException {
-        commandLine = GuestSpec.commandLine(++starts, busy) + " tsc_khz=" + tscKhz;
+        commandLine = GuestSpec.commandLine(++starts, busy);
         for (int attempt = 1; ; attempt++) {
             Files.deleteIfExists(folder.resolve("serial.log"));
             Files.deleteIfExists(folder.resolve("disk.img"));
@@ -91,7 +90,7 @@ final class QemuContender implements Contender {
     }
 
     private QemuPeer launch(Namespace host, boolean incoming) throws IOException {
-        return QemuPeer.start(folder, "qemu-" + ++processes, host, commandLine, incoming);
+        return QemuPeer.start(folder, "qemu-" + ++processes, host, machine, commandLine, incoming);
     }
 
     private GuestLog serial() {
@@ -112,6 +111,7 @@ final class QemuContender implements Contender {
     public Moved move() throws IOException {
         Namespace to = hosts[1 - at];
         String uri = "tcp:" + to.address() + ":" + PORT;
+        long orderedNs = System.nanoTime();
         QemuPeer target = launch(to, true);
         try {
             prepare(running);
@@ -122,10 +122,11 @@ final class QemuContender implements Contender {
             JsonNode result = awaitEnd(start);
             LocalCluster.await("QEMU's target runs", MOVE_TIMEOUT_MS, () -> runs(target));
             QemuPeer source = running;
+            long pausedUs = target.timeOf("RESUME") - source.timeOf("STOP");
             running = target;
             at = 1 - at;
             source.close();
-            return moved(result);
+            return moved(result, TimeUnit.NANOSECONDS.toMillis(start - orderedNs), pausedUs);
         } catch (IOException | RuntimeException e) {
             if (running != target) {
                 target.close();
@@ -172,13 +173,14 @@ final class QemuContender implements Contender {
         }
     }
 
-    private static Moved moved(JsonNode result) {
+    private static Moved moved(JsonNode result, long readyMs, long pausedUs) {
         JsonNode ram = result.path("ram");
         return new Moved(
+                readyMs + result.path("total-time").asLong(),
                 result.path("total-time").asLong(),
                 ram.path("transferred").asLong(),
                 0,
-                TimeUnit.MILLISECONDS.toMicros(result.path("downtime").asLong()),
+                pausedUs,
                 ram.path("dirty-sync-count").asLong() + " rounds, "
                         + ram.path("normal").asLong() + " pages, "
                         + ram.path("duplicate").asLong() + " zero");

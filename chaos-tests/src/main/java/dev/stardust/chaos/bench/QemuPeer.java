@@ -33,18 +33,19 @@ final class QemuPeer implements AutoCloseable {
      * @param commandLine the guest's
      * @param incoming whether it waits for a migration instead of booting
      */
-    static QemuPeer start(Path folder, String name, Namespace host, String commandLine, boolean incoming)
+    static QemuPeer start(
+            Path folder, String name, Namespace host, PeerMachine machine, String commandLine, boolean incoming)
             throws IOException {
         List<String> command = new ArrayList<>(List.of(Microvm.PROGRAM));
-        command.addAll(Microvm.MACHINE);
+        command.addAll(machine.words());
         command.addAll(List.of("-m", Integer.toString(GuestSpec.MEMORY_MIB), "-nodefaults", "-display", "none"));
         command.addAll(
                 List.of("-no-reboot", "-kernel", folder.resolve("guest.elf").toString()));
         command.addAll(List.of("-chardev", "file,id=serial,append=on,path=" + folder.resolve("serial.log")));
         command.addAll(List.of("-serial", "chardev:serial"));
         command.addAll(List.of("-drive", "file=" + folder.resolve("disk.img") + ",format=raw,if=none,id=disk"));
-        command.addAll(List.of("-device", "virtio-blk-device,drive=disk"));
-        command.addAll(List.of("-append", commandLine));
+        command.addAll(List.of("-device", machine.disk() + ",drive=disk"));
+        command.addAll(List.of("-append", commandLine + machine.guestWords()));
         if (incoming) {
             command.addAll(List.of("-incoming", "defer"));
         }
@@ -100,6 +101,10 @@ final class QemuPeer implements AutoCloseable {
     com.fasterxml.jackson.databind.JsonNode execute(String command, Map<String, Object> arguments) throws IOException {
         requireAlive();
         return qmp.execute(command, arguments);
+    }
+
+    long timeOf(String event) throws IOException {
+        return qmp.timeOf(event);
     }
 
     @Override

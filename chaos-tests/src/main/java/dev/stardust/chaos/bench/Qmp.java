@@ -9,10 +9,11 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** A client of QEMU's monitor protocol, a command at a time; events are passed over. For one thread. */
+/** A client of QEMU's monitor protocol, a command at a time; of events it keeps the times. For one thread. */
 public final class Qmp implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int ANSWER_TIMEOUT_MS = 30_000;
@@ -20,6 +21,7 @@ public final class Qmp implements AutoCloseable {
     private final SocketChannel channel;
     private final Selector selector;
     private final JsonLines lines = new JsonLines();
+    private final Map<String, Long> eventsUs = new HashMap<>();
     private final ByteBuffer in = ByteBuffer.allocate(64 << 10);
 
     /** Connects to the socket of a QEMU that listens, and asks for its commands. */
@@ -57,10 +59,25 @@ public final class Qmp implements AutoCloseable {
         return answer.get("return");
     }
 
+    /** When the last such event before an answer happened, in microseconds of the wall clock. */
+    long timeOf(String event) throws IOException {
+        if (!eventsUs.containsKey(event)) {
+            throw new IOException("QEMU has told no " + event);
+        }
+        return eventsUs.get(event);
+    }
+
     private JsonNode receive(String... keys) throws IOException {
         long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ANSWER_TIMEOUT_MS);
         while (true) {
             for (JsonNode message = lines.poll(); message != null; message = lines.poll()) {
+                if (message.has("event")) {
+                    JsonNode time = message.path("timestamp");
+                    eventsUs.put(
+                            message.path("event").asText(),
+                            TimeUnit.SECONDS.toMicros(time.path("seconds").asLong())
+                                    + time.path("microseconds").asLong());
+                }
                 for (String key : keys) {
                     if (message.has(key)) {
                         return message;

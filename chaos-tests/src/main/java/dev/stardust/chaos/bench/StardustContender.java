@@ -2,6 +2,7 @@ package dev.stardust.chaos.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.net.Network.Namespace;
+import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.worker.FileTree;
@@ -13,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Our own migration. */
 final class StardustContender implements Contender {
@@ -106,15 +109,34 @@ final class StardustContender implements Contender {
         JsonNode result = cluster.await(job, vm);
         history.leave(read(kept));
         at = 1 - at;
-        return moved(result);
+        return GuestRunner.kvm().usable()
+                ? moved(result)
+                : moved(result, timeOf("RESUME", at) - timeOf("STOP", 1 - at));
+    }
+
+    /** When its QEMU on that host last did that, by the logs of the workers. */
+    private long timeOf(String event, int host) throws IOException {
+        Pattern line = Pattern.compile("migration of " + vm + ": " + event + " at (\\d+) us");
+        try (Stream<Path> workers = Files.list(cluster.member(host).data().resolve("workers"))) {
+            return workers.flatMap(
+                            worker -> line.matcher(read(worker.resolve("log"))).results())
+                    .mapToLong(found -> Long.parseLong(found.group(1)))
+                    .max()
+                    .orElseThrow(() -> new IOException("no worker has told of " + vm + "'s " + event));
+        }
     }
 
     static Moved moved(JsonNode result) {
+        return moved(result, result.path("pausedUs").asLong());
+    }
+
+    private static Moved moved(JsonNode result, long pausedUs) {
         long pages = 0;
         long blocks = 0;
         long zero = 0;
         long base = 0;
         long saved = 0;
+        long sendingMs = 0;
         List<String> ms = new ArrayList<>();
         for (JsonNode round : result.path("rounds")) {
             pages += round.path("sent").asLong();
@@ -122,13 +144,15 @@ final class StardustContender implements Contender {
             zero += round.path("zero").asLong();
             base += round.path("base").asLong();
             ms.add(round.path("ms").asText());
+            sendingMs += round.path("ms").asLong();
             saved += round.path("same").asLong() + round.path("unchanged").asLong();
         }
         return new Moved(
                 result.path("totalMs").asLong(),
+                sendingMs,
                 pages * PAGE,
                 blocks * PAGE,
-                result.path("pausedUs").asLong(),
+                pausedUs,
                 "rounds of " + String.join("+", ms) + " ms, " + pages + " pages, " + zero + " zero, " + base + " base, "
                         + saved + " same, " + blocks + " blocks");
     }

@@ -36,6 +36,7 @@ class FiguresTest {
         assertEquals(
                 new Contender.Moved(
                         700,
+                        620,
                         14 * 4096,
                         3 * 4096,
                         12_000,
@@ -63,7 +64,7 @@ class FiguresTest {
 
     private static Sample sample(String wrong) {
         return new Sample(
-                new Contender.Moved(700, 4096, 0, 12_000, ""), new GuestVerdict(15_000, 80, wrong), 5_000, 100);
+                new Contender.Moved(700, 620, 4096, 0, 12_000, ""), new GuestVerdict(15_000, 80, wrong), 5_000, 100);
     }
 
     @Test
