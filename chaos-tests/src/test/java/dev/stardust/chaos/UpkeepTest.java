@@ -240,6 +240,7 @@ class UpkeepTest {
                         .map(n -> operator.of("app-" + n, "host"))
                         .distinct()
                         .count());
+        operator.type("deployment scale shop apps=2").refused(2, "did you mean app?");
         operator.type("deployment scale shop app=4").refused(6, "are to be apart");
 
         String third = operator.of("app-3", "uptimeMs");
@@ -266,6 +267,12 @@ class UpkeepTest {
                         .matches(
                                 "(?s).*\n1 .*by plan " + id
                                         + "\n2 .*deploy of file.yaml, rolled back to 1: app-.: it has ended.*\n3 .*scale to app=1\n4 .*rollback to 2\n"));
+        String events = operator.out("events shop");
+        assertTrue(
+                events.matches(
+                        "(?s).*by plan " + id
+                                + " begins, by .* is done: 3 new.*deploy of file.yaml failed: app-.: it has ended.*rollback to 2 is done.*"),
+                events);
         operator.out("deployment quota shop --memory 100MiB");
         operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "over its quota");
         operator.type("deployment rm shop").refused(4, "--force");

@@ -4,7 +4,7 @@ package dev.stardust.cluster.event;
  * An event.
  *
  * @param number counts those of its host
- * @param kind {@code vm}, {@code host}, {@code cluster} or {@code request}
+ * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
  * @param name of what it happened to, or empty
  * @param by who asked for it, or empty
  */

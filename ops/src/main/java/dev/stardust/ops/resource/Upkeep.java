@@ -8,7 +8,7 @@ public final class Upkeep {
     public static final Operation<Void, Events> EVENTS = Operation.get(
             "/events",
             Events.class,
-            "The latest events of each living host; ?name= those of one VM or host, ?after=CURSOR those since, and of 'all' the oldest.");
+            "The latest events of each living host; ?name= those of one VM, deployment or host, ?after=CURSOR those since, and of 'all' the oldest.");
     public static final Operation<Void, Explanation> EXPLAIN =
             Operation.get("/vms/{vm}/explanation", Explanation.class, "Why a VM is where it is, or why it waits.");
     public static final Operation<Void, Balance> BALANCE = Operation.get(
@@ -49,7 +49,7 @@ public final class Upkeep {
      * One.
      *
      * @param time as of ISO 8601, by the clock of its host
-     * @param kind {@code vm}, {@code host}, {@code cluster} or {@code request}
+     * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
      * @param by who asked: the user that the client names, and its address; or empty
      */
     public record Event(String time, String host, String kind, String name, String text, String by) {}

@@ -3,6 +3,8 @@ package dev.stardust.ops.routes;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
@@ -35,6 +37,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -62,8 +65,10 @@ final class DeploymentRoutes {
         routes.on(Deployments.VALIDATE, this::validate)
                 .on(Deployments.PLAN, call -> plan(call, false))
                 .on(Deployments.KEEP_PLAN, call -> plan(call, true))
-                .on(Deployments.APPLY, call -> apply(call.word("plan"), call.job()))
-                .on(Deployments.DEPLOY, call -> deploy(call.body(), revision(call), null, Set.of(), call.job()))
+                .on(Deployments.APPLY, call -> apply(call.word("plan"), Witness.asker(call), call.job()))
+                .on(
+                        Deployments.DEPLOY,
+                        call -> deploy(call.body(), revision(call), null, Set.of(), Witness.asker(call), call.job()))
                 .on(Vms.RUN, call -> run(call.body(), null, call.job()));
     }
 
@@ -99,21 +104,43 @@ final class DeploymentRoutes {
         });
     }
 
-    private CompletionStage<Plan> apply(String id, Job job) {
+    private CompletionStage<Plan> apply(String id, String by, Job job) {
         return node.get().catalog().current().thenCompose(picture -> {
             Revision planned = picture.find(Kind.PLANS, id)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
                             "there is no plan " + id + ", or its hour is over: make one by 'stardust plan FILE'"));
-            return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, Set.of(), job);
+            return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, Set.of(), by, job);
         });
     }
 
-    /** Plan and scaled entries are as {@link DeployOptions} has them. */
-    CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, Job job) {
+    /**
+     * Plan and scaled entries are as {@link DeployOptions} has them.
+     *
+     * @param by who has asked; empty if the event of the request names the deployment
+     */
+    CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
         DeploymentSpec spec = parse(revision.file(), text, revision.counts());
+        EventLog events = node.get().keepers().events();
+        events.add("deployment", spec.name(), revision.note() + " begins", by);
         return resolved(spec, spec.name(), "", null)
-                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan, scaled), job));
+                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan, scaled), job))
+                .whenComplete((done, failure) -> events.add(
+                        "deployment",
+                        spec.name(),
+                        revision.note()
+                                + (failure == null
+                                        ? " is done: " + counted(done)
+                                        : " failed: " + Causes.text(failure))));
+    }
+
+    private static String counted(Plan plan) {
+        return plan.changes().stream()
+                .collect(Collectors.groupingBy(Change::change, TreeMap::new, Collectors.counting()))
+                .entrySet()
+                .stream()
+                .map(count -> count.getValue() + " " + count.getKey())
+                .collect(Collectors.joining(", "));
     }
 
     private static Revision revision(Call<String> file) {

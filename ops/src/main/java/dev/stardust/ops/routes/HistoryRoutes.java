@@ -166,7 +166,12 @@ final class HistoryRoutes {
     private CompletionStage<Plan> again(
             Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
         return deployments.deploy(
-                file.text(), Revision.of(file.file(), file.text(), counts, note, true, Set.of()), null, scaled, job);
+                file.text(),
+                Revision.of(file.file(), file.text(), counts, note, true, Set.of()),
+                null,
+                scaled,
+                "",
+                job);
     }
 
     private CompletionStage<Limits> limit(String name, Limits wanted) {

@@ -132,6 +132,11 @@ final class Witness implements Routes.Around {
         }
     }
 
+    /** Who has asked, as events tell it. */
+    static String asker(Call<?> call) {
+        return call.all(ApiServer.ASKER).stream().findFirst().orElse("");
+    }
+
     /** Neither bodies nor queries: they may hold secrets. */
     private static <Q, A> CompletionStage<A> noted(
             EventLog events, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
@@ -142,7 +147,7 @@ final class Witness implements Routes.Around {
                         ? vm.path("name").asText("")
                         : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
         String asked = RequestWords.of(operation, name);
-        String by = call.all(ApiServer.ASKER).stream().findFirst().orElse("");
+        String by = asker(call);
         events.add("request", name, asked, by);
         return work.get().whenComplete((done, failure) -> {
             if (failure != null) {

@@ -68,7 +68,15 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         if (vms.size() > MAX_VMS) {
             fields.error("vms", "at most " + MAX_VMS + " VMs are allowed in one deployment");
         }
-        unused.keySet().forEach(entry -> fields.error("vms", "there is no entry " + entry + " with a count"));
+        for (String entry : unused.keySet()) {
+            List<String> counted = vms.stream()
+                    .map(VmSpec::name)
+                    .filter(vm -> vm.endsWith("-1"))
+                    .map(vm -> vm.replaceFirst("-1$", ""))
+                    .filter(other -> !other.equals(entry))
+                    .toList();
+            fields.error("vms", "there is no entry " + entry + " with a count" + EditDistance.hint(entry, counted));
+        }
         errors.throwIfAny();
         return new DeploymentSpec(name, vms, update);
     }
