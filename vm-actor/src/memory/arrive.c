@@ -145,10 +145,12 @@ static bool catch_faults(struct arrival *a) {
       && mmap(a->ram, a->bytes, PROT_READ | PROT_WRITE, flags, -1, 0) != MAP_FAILED && ioctl(a->faults, UFFDIO_REGISTER, &all) == 0;
 }
 
-/* To have the kernel wait at will serves attacks on it: of userfaultfd only waking is left. The worker's own filter refuses other ABIs. */
-static bool never_again(void) {
+/* To have the kernel wait at will serves attacks on it. The worker's own filter refuses other ABIs. */
+int never_again(void) {
   struct sock_filter steps[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_process_vm_writev, 7, 0),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_userfaultfd, 6, 0),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_seccomp, 5, 0),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ioctl, 0, 5),
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1])),

@@ -14,3 +14,6 @@ int arrival_is_whole(struct arrival *arrival);
 
 /* Frees it, once nobody uses the RAM, and before that is unmapped. */
 void arrival_end(struct arrival *arrival);
+
+/* Leaves this process nothing of userfaultfd but to wake threads, and no way to write into others. Gives 0 if it fails. */
+int never_again(void);

@@ -5,7 +5,7 @@
      out of the state that it tells, and shares it with nobody. With STARDUST_HERE and STARDUST_WANTED the base is still arriving.
    - A guest on a network that QEMU makes up reaches the host's loopback by the gateway's address. It must not: there is the node.
      No connection and no packet goes there, but for questions to a name server.
-
+   - It keeps its log of written pages to itself. So its worker gets a userfaultfd of it, for a log of the kernel's (WriteWatch).
    - Kernel and initrd stay mapped for a reset that never comes: their pages are let go of when the guest has them. The host's
      cache keeps them for the next VM, or not. Should QEMU look again, it reads the files again.
 
@@ -18,15 +18,19 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/userfaultfd.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/types.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 enum { DOMAIN = 53, MAX_FILES = 4, LOOKS = 3, LOOK_SECONDS = 15, STACK_BYTES = 64 << 10, PAGE_BYTES = 4096 };
@@ -36,23 +40,51 @@ typedef int opener(const char *, int, ...);
 typedef int connecter(int, const struct sockaddr *, socklen_t);
 typedef ssize_t sender(int, const void *, size_t, int, const struct sockaddr *, socklen_t);
 
-static int base_fd = -1;
+/* What headers from before Linux 6.7 lack. */
+enum { USER_MODE_ONLY = 1, FEATURE_WP_SHMEM = 1 << 12, FEATURE_WP_ASYNC = 1 << 15 };
+
+static int ram_fd = -1;
 
 static int open_by(const char *name, const char *path, int flags, mode_t mode) {
   const char *base = getenv("STARDUST_BASE");
   opener *real = (opener *)dlsym(RTLD_NEXT, name);
-  if (!base || base_fd >= 0 || strcmp(path, base) != 0) return real(path, flags, mode);
-  base_fd = real(path, (flags & ~O_ACCMODE) | O_RDONLY, mode);
-  return base_fd;
+  if (ram_fd >= 0 || strcmp(path, base ? base : "/proc/self/fd/0") != 0) return real(path, flags, mode);
+  ram_fd = real(path, base ? (flags & ~O_ACCMODE) | O_RDONLY : flags, mode);
+  return ram_fd;
+}
+
+static void send_file(int to, int file, void *ram) {
+  _Alignas(struct cmsghdr) char room[CMSG_SPACE(sizeof file)] = {0};
+  struct iovec address = {&ram, sizeof ram};
+  struct msghdr message = {.msg_iov = &address, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
+  struct cmsghdr *rights = CMSG_FIRSTHDR(&message);
+  *rights = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof file), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+  memcpy(CMSG_DATA(rights), &file, sizeof file);
+  sendmsg(to, &message, MSG_NOSIGNAL);
+}
+
+/* A worker that gets none finds written pages by their hashes. */
+static void hand_over_watch(void *ram) {
+  int faults = syscall(SYS_userfaultfd, O_CLOEXEC | USER_MODE_ONLY);
+  if (faults < 0) return;
+  struct uffdio_api api = {.api = UFFD_API, .features = FEATURE_WP_SHMEM | FEATURE_WP_ASYNC};
+  struct sockaddr_un worker = {.sun_family = AF_UNIX, .sun_path = "writes.sock"};
+  int to = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (ioctl(faults, UFFDIO_API, &api) == 0 && connect(to, (struct sockaddr *)&worker, sizeof worker) == 0) send_file(to, faults, ram);
+  close(to);
+  close(faults);
 }
 
 static void *map_by(const char *name, void *at, size_t length, int access, int flags, int fd, off64_t offset) {
   memory_mapper *real = (memory_mapper *)dlsym(RTLD_NEXT, name);
-  if (fd < 0 || fd != base_fd) return real(at, length, access, flags, fd, offset);
-  void *ram = real(at, length, access, (flags & ~MAP_TYPE) | MAP_PRIVATE, fd, offset);
+  if (fd < 0 || fd != ram_fd) return real(at, length, access, flags, fd, offset);
+  const char *base = getenv("STARDUST_BASE");
+  void *ram = real(at, length, access, base ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, fd, offset);
+  if (ram == MAP_FAILED) return ram;
+  hand_over_watch(ram);
   const char *here = getenv("STARDUST_HERE");
-  if (ram == MAP_FAILED || !here) return ram;
-  return arrival_begin(ram, length, getenv("STARDUST_BASE"), here, getenv("STARDUST_WANTED"), 1) ? ram : MAP_FAILED;
+  if (here && !arrival_begin(ram, length, base, here, getenv("STARDUST_WANTED"), 1)) return MAP_FAILED;
+  return here || never_again() ? ram : MAP_FAILED;
 }
 
 void *mmap(void *at, size_t length, int access, int flags, int fd, off_t offset) {

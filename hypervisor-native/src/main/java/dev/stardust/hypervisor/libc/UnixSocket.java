@@ -3,6 +3,8 @@ package dev.stardust.hypervisor.libc;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.ref.Reference;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -22,6 +24,14 @@ public final class UnixSocket {
     private static final int SHUT_WR = 1;
     private static final int F_SETFL = 4;
     private static final int OWNER_ONLY = 0600;
+    private static final int SYS_RECVMSG = 47;
+    private static final int MSG_CMSG_CLOEXEC = 0x4000_0000;
+
+    /** Behind a msghdr its iovec, and behind that a cmsghdr with room for one descriptor. */
+    private static final int VECTOR_AT = 56;
+
+    private static final int CONTROL_AT = 72;
+    private static final int CONTROL_BYTES = 20;
 
     private UnixSocket() {}
 
@@ -140,5 +150,23 @@ public final class UnixSocket {
     /** Has the other side fail when it writes. One that is gone already is no error. */
     public static void endReading(int fd) {
         Libc.C.shutdown(fd, SHUT_RD);
+    }
+
+    /** The descriptor that comes with the next {@code length} bytes, close-on-exec, or -1 if there are not both. */
+    public static int receiveFile(int fd, long address, int length) {
+        ByteBuffer envelope =
+                ByteBuffer.allocateDirect(CONTROL_AT + CONTROL_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        long at = Libc.address(envelope);
+        envelope.asLongBuffer()
+                .put(new long[] {0, 0, at + VECTOR_AT, 1, at + CONTROL_AT, CONTROL_BYTES, 0, address, length});
+        long received = Libc.C.syscall(SYS_RECVMSG, fd, at, MSG_CMSG_CLOEXEC, 0, 0, 0);
+        int file = envelope.getLong(CONTROL_AT) == CONTROL_BYTES
+                ? envelope.getInt(CONTROL_AT + CONTROL_BYTES - Integer.BYTES)
+                : -1;
+        if (file >= 0 && received != length) {
+            Libc.C.close(file);
+            return -1;
+        }
+        return file;
     }
 }

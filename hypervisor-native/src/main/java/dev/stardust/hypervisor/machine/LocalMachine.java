@@ -17,6 +17,14 @@ public interface LocalMachine extends Machine {
      */
     GuestMemory memory();
 
+    /** RAM of a machine that has not run, for who writes to it and says so to {@link #filled}: a clone goes on sharing all the rest. */
+    default GuestMemory memoryToFill() {
+        return memory();
+    }
+
+    /** These pages of {@link #memoryToFill} have been written. */
+    default void filled(long firstPage, long count) {}
+
     /**
      * Puts a saved state into a machine that was built alike and has not run. Memory and disks are brought by the caller,
      * before the machine is resumed. Afterwards the machine is PAUSED: whole, as if it had been paused here, which is how
@@ -25,6 +33,28 @@ public interface LocalMachine extends Machine {
      * @throws MachineException if the state is damaged, of another kind of machine or of another kind of CPU
      */
     void restoreState(MachineState state);
+
+    /**
+     * Pauses it and saves its state, in the shortest pause that it can.
+     *
+     * @param paused run as soon as the guest stands still
+     * @param meanwhile run after that if the state takes long; it may collect written pages, of which more may follow.
+     *     Other operations wait for it
+     */
+    default MachineState pauseAndSave(Runnable paused, Runnable meanwhile) {
+        pause().toCompletableFuture().join();
+        paused.run();
+        return saveState().toCompletableFuture().join();
+    }
+
+    /** Does ahead what need not wait for the state that is about to come; fails if that could not be restored. */
+    default void expectState() {}
+
+    /** As {@link #restoreState} and {@link #resume}; the guest may have run when it fails. */
+    default void restoreAndResume(MachineState state) {
+        restoreState(state);
+        resume().toCompletableFuture().join();
+    }
 
     /** Starts noting the pages that the guest and the devices write. May take some ms: do it while the guest runs. */
     void startDirtyLog();

@@ -11,11 +11,12 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Pages that another process of this user, which this one may look into, has written in its private mapping of a file. Reads by
- * {@code process_vm_readv(2)}.
+ * Pages that another process of this user, which this one may look into, has written in its private mapping of a file. Copies by
+ * {@code process_vm_readv(2)} and its twin.
  */
 public final class ForeignPages {
     private static final int SYS_PROCESS_VM_READV = 310;
+    private static final int SYS_PROCESS_VM_WRITEV = 311;
     private static final int IOVEC_BYTES = 16;
 
     private final long pid;
@@ -60,19 +61,26 @@ public final class ForeignPages {
 
     /** Copies pages to the same places of memory that starts at {@code to}. */
     public void copy(DirtyBitmap pages, long to) {
-        pages.forEachRun((first, count) -> read(first << DirtyBitmap.PAGE_SHIFT, count << DirtyBitmap.PAGE_SHIFT, to));
+        pages.forEachRun((first, count) -> move(SYS_PROCESS_VM_READV, first, count, to));
     }
 
-    private void read(long offset, long bytes, long to) {
+    /** Gives it pages from the same places of memory that starts at {@code from}. */
+    public void write(long firstPage, long count, long from) {
+        move(SYS_PROCESS_VM_WRITEV, firstPage, count, from);
+    }
+
+    private void move(int call, long firstPage, long count, long here) {
+        long offset = firstPage << DirtyBitmap.PAGE_SHIFT;
+        long bytes = count << DirtyBitmap.PAGE_SHIFT;
         for (long done = 0; done < bytes; ) {
-            vectors.putLong(0, to + offset + done).putLong(8, bytes - done);
+            vectors.putLong(0, here + offset + done).putLong(8, bytes - done);
             vectors.putLong(IOVEC_BYTES, address + offset + done).putLong(IOVEC_BYTES + 8, bytes - done);
             long at = Libc.address(vectors);
-            long read = Libc.C.syscall(SYS_PROCESS_VM_READV, pid, at, 1, at + IOVEC_BYTES, 1, 0);
-            if (read <= 0) {
-                throw new NativeException("reading " + bytes + " bytes of process " + pid, Libc.errno());
+            long moved = Libc.C.syscall(call, pid, at, 1, at + IOVEC_BYTES, 1, 0);
+            if (moved <= 0) {
+                throw new NativeException("copying " + bytes + " bytes of process " + pid, Libc.errno());
             }
-            done += read;
+            done += moved;
         }
     }
 }

@@ -313,4 +313,11 @@ public final class GuestMemory implements AutoCloseable {
         mapping.close();
         backing.close();
     }
+
+    /** RAM that started as a base shows that again, and takes no memory; other RAM stays as it is. */
+    public void revert() {
+        if (backing instanceof BaseBacking) {
+            mapping.drop(GUARD_BYTES, sizeBytes());
+        }
+    }
 }

@@ -12,6 +12,7 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -53,6 +54,7 @@ public final class PageApplier implements AutoCloseable {
 
     private long sequence;
     private int file = -1;
+    private DirtyBitmap.RunConsumer written = (first, count) -> {};
     private int round;
     private boolean complete;
     private byte[] state = NO_STATE;
@@ -83,6 +85,11 @@ public final class PageApplier implements AutoCloseable {
      */
     public void writesTo(int fd) {
         file = fd;
+    }
+
+    /** Has somebody told of each run of pages that was written, unless that went to a file. */
+    public void tells(DirtyBitmap.RunConsumer listener) {
+        written = listener;
     }
 
     /** Adds the next file of the index of {@link KnownPages} that the source may have got. */
@@ -172,6 +179,7 @@ public final class PageApplier implements AutoCloseable {
             // Reading is cheaper than making a page of our own that is zero already.
             if (!Pages.isZero(memory.page(number))) {
                 Pages.clear(memory.page(number));
+                written.accept(number, 1);
             }
         }
     }
@@ -191,6 +199,7 @@ public final class PageApplier implements AutoCloseable {
         long bytes = (long) run * Pages.SIZE;
         if (file < 0) {
             UnsafeApi.copyMemory(from, memory.page(first), bytes);
+            written.accept(first, run);
             return;
         }
         long done = 0;

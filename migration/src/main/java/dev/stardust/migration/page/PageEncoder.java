@@ -146,6 +146,8 @@ public final class PageEncoder implements AutoCloseable {
         for (long number = dirty.nextSet(0); number >= 0; number = dirty.nextSet(number + 1)) {
             page((int) number);
         }
+        // Else what is told of a page in the next call could overtake its copy of now.
+        decide();
     }
 
     /** The target has these besides: from now on they are named instead of sent. */

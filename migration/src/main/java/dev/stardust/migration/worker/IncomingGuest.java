@@ -27,6 +27,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private static final long SYNC_END_S = 60;
 
     private final SessionParts resources = new SessionParts();
+    private final LocalMachine machine;
     private final PageApplier applier;
     private final TargetLog log;
     private final MachineDisk[] volumes;
@@ -41,6 +42,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     }
 
     IncomingGuest(HostedMachine vm, LocalMachine machine, List<String> known) throws IOException {
+        this.machine = machine;
         volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);
         long[] diskBlocks = new long[volumes.length];
         for (int i = 0; i < volumes.length; i++) {
@@ -53,10 +55,11 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         try {
             log = resources.add(new TargetLog(Path.of(vm.spec().serialLog())));
             files.add(log::sync);
-            PageRange memory = PageRange.of(machine.memory());
+            PageRange memory = PageRange.of(machine.memoryToFill());
             BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
             applier.writesTo(machine.memory().file());
+            applier.tells(machine::filled);
             for (String file : known) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
             }
@@ -93,6 +96,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         int rounds = applier.rounds();
         applier.apply(buffer, offset, length);
         if (applier.rounds() > rounds && !applier.isComplete()) {
+            machine.expectState();
             // Behind the next round, so that little is left to be synced when the guest stands still.
             if (syncing.isCompletedExceptionally()) {
                 syncing.join();

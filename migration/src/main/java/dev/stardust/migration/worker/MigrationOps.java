@@ -140,7 +140,7 @@ public final class MigrationOps {
      * What became of a guest.
      *
      * @param handedOver whether the source has told the target to run it; whether the target does
-     * @param broken whether the target runs it although its disks could not be put on stable storage
+     * @param broken whether the target has failed since: to restore it, or to put its disks on stable storage
      */
     record Handover(boolean handedOver, boolean broken) {
         static final Handover NONE = new Handover(false, false);

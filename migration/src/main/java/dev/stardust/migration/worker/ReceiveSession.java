@@ -123,10 +123,9 @@ final class ReceiveSession {
             opened.complete(new MigrationOps.Opened(Json.write(receiver.session())));
             receive(guest);
             if (guest.isHandedOver()) {
-                machine.restoreState(new MachineState(guest.state()));
                 holdFlushes(vm, true);
                 started = true;
-                machine.resume().toCompletableFuture().join();
+                machine.restoreAndResume(new MachineState(guest.state()));
                 guest.sync().join();
             } else {
                 CompletableFuture<Void> synced = guest.sync();

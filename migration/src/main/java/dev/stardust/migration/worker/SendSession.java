@@ -230,7 +230,9 @@ final class SendSession {
         sendPending(slowing);
         RoundCounts counts = encoder.endRound(number, false);
         // A few bytes can name GiB for the target to copy: it is not to do that while the guest stands still.
-        if (counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
+        // Nor is it to start its QEMU then, which it waits for at the end of the first round.
+        if ((number == 1 && vm.spec().qemu() != null)
+                || counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
                 || System.nanoTime() - beganNs > UNHEARD_NS) {
             out.awaitTaken();
         }
@@ -243,10 +245,8 @@ final class SendSession {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
         out.pace(0);
-        machine.pause().toCompletableFuture().join();
-        paused.run();
         // First, since it ends what the devices and the vCPU have begun, which may write to memory and the log.
-        byte[] state = machine.saveState().toCompletableFuture().join().bytes();
+        byte[] state = machine.pauseAndSave(paused, this::sendWrittenPages).bytes();
         // The target's log of a replicated volume goes on where this one ends.
         for (BlockBackend volume : replicated) {
             volume.flush();
@@ -261,6 +261,12 @@ final class SendSession {
         RoundCounts counts = encoder.endRound(number, true);
         out.finish();
         return stats(number, counts, bytesBefore, beganNs, 0);
+    }
+
+    private void sendWrittenPages() {
+        machine.collectDirty(pending);
+        encoder.pages(pending);
+        pending.clear();
     }
 
     /** @param slowing null for none */

@@ -111,6 +111,29 @@ final class PageStreamTest {
     }
 
     @Example
+    void aPageThatIsEncodedTwiceInARoundEndsAsItWasLast() {
+        TestPages source = new TestPages(1);
+        TestPages target = new TestPages(1);
+        DirtyBitmap page = new DirtyBitmap(1);
+        page.setAll();
+        try (PageApplier applier = new PageApplier(target.range, null, new long[0], (disk, block, address) -> {});
+                PageEncoder encoder = new PageEncoder(
+                        source.range,
+                        null,
+                        Blake3::hashPages,
+                        PageCompression.LINES,
+                        PageEncoder.MAX_FRAME_BYTES,
+                        applier::apply)) {
+            source.buffer.putByte(7, (byte) 1);
+            encoder.pages(page);
+            source.buffer.putByte(7, (byte) 0);
+            encoder.pages(page);
+            assertEquals(2, encoder.endRound(1, true).scannedPages());
+        }
+        assertArrayEquals(source.all(), target.all());
+    }
+
+    @Example
     void equalPagesAreSentOnce() {
         TestPages source = new TestPages(100);
         byte[] page = new byte[Pages.SIZE];

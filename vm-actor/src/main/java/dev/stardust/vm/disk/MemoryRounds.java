@@ -52,7 +52,7 @@ final class MemoryRounds implements AutoCloseable {
         finished = true;
         if (logs) {
             machine.collectDirty(pages);
-            if (!ofBase && machine instanceof QemuMachine) {
+            if (!ofBase && machine instanceof QemuMachine qemu && qemu.logsByHash()) {
                 file.addWritten(pages); // Its log may never have seen a page that the guest has given back since.
             }
         } else {

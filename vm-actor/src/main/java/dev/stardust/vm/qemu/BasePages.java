@@ -28,6 +28,16 @@ final class BasePages {
     void refresh() {
         DirtyBitmap pages = DirtyBitmap.forBytes(view.sizeBytes());
         own.addTouched(pages);
+        refresh(pages);
+    }
+
+    /** Copies these. */
+    void refresh(DirtyBitmap pages) {
         own.copy(pages, view.address());
+    }
+
+    /** Makes pages of the view the guest's own. */
+    void give(long firstPage, long count) {
+        own.write(firstPage, count, view.address());
     }
 }

@@ -9,15 +9,16 @@ import org.agrona.BufferUtil;
 import org.agrona.UnsafeApi;
 
 /**
- * Finds out which pages changed since it last looked, by their hashes: QEMU keeps its own dirty log to itself. While the guest
+ * Finds out which pages changed since it last looked, by their hashes, where the kernel cannot tell. While the guest
  * runs this is a good guess only, since a page may change and change back between a look and a copy; so all pages that were ever
  * written are told when the guest stands still, and who copies them leaves out what the target has.
  */
-final class DirtyByHash implements AutoCloseable {
+final class DirtyByHash implements WriteLog {
     private static final int BATCH = 64;
 
     private final GuestMemory memory;
     private final PageHasher hasher;
+    private final Runnable refresher;
 
     /** The hash of each page, 8 bytes: takes memory for those that were touched. */
     private final MappedMemory known;
@@ -30,7 +31,8 @@ final class DirtyByHash implements AutoCloseable {
     private final ByteBuffer hashes = BufferUtil.allocateDirectAligned(BATCH * PageHasher.HASH_BYTES, Long.BYTES);
 
     /** Has not looked yet: every page that may hold something counts as changed. */
-    DirtyByHash(GuestMemory memory, PageHasher hasher) {
+    DirtyByHash(GuestMemory memory, PageHasher hasher, Runnable refresher) {
+        this.refresher = refresher;
         this.memory = memory;
         this.hasher = hasher;
         touched = DirtyBitmap.forBytes(memory.sizeBytes());
@@ -38,8 +40,23 @@ final class DirtyByHash implements AutoCloseable {
         known = MappedMemory.anonymous(touched.pages() * Long.BYTES);
     }
 
+    @Override
+    public void collect(DirtyBitmap into, boolean running) {
+        if (running) {
+            refresh(); // Else its pause has.
+            look(into);
+        } else {
+            all(into);
+        }
+    }
+
+    @Override
+    public void refresh() {
+        refresher.run();
+    }
+
     /** Adds pages that changed while the guest runs. */
-    void look(DirtyBitmap into) {
+    private void look(DirtyBitmap into) {
         touched.clear();
         memory.addTouched(touched);
         ever.orInto(touched);
@@ -66,7 +83,7 @@ final class DirtyByHash implements AutoCloseable {
     }
 
     /** Adds all pages that may hold something else than at the beginning. */
-    void all(DirtyBitmap into) {
+    private void all(DirtyBitmap into) {
         memory.addTouched(into);
         ever.orInto(into);
     }

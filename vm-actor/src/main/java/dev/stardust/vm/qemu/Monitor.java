@@ -68,6 +68,25 @@ final class Monitor implements AutoCloseable {
      * @throws MachineException with QEMU's words if it refuses, does not answer in time, or is gone
      */
     JsonNode execute(String command, ObjectNode arguments, long timeoutMs) {
+        JsonNode said = await(command, order(command, arguments), timeoutMs);
+        if (said.has("error")) {
+            throw new MachineException("QEMU refuses " + command + ": "
+                    + said.path("error").path("desc").asText());
+        }
+        return said.path("return");
+    }
+
+    /** Waits for what an event brings about, unless QEMU ends before. */
+    <T> T awaitEvent(String what, CompletableFuture<T> heard, long timeoutMs) {
+        var unused = await(what, CompletableFuture.anyOf(heard, over), timeoutMs);
+        if (!heard.isDone()) {
+            throw new MachineException("QEMU is gone");
+        }
+        return heard.join();
+    }
+
+    /** Sends a command; gives what QEMU is going to say to it. */
+    CompletableFuture<JsonNode> order(String command, ObjectNode arguments) {
         CompletableFuture<JsonNode> answer = new CompletableFuture<>();
         long id;
         synchronized (this) {
@@ -80,12 +99,7 @@ final class Monitor implements AutoCloseable {
         ObjectNode request = JsonNodeFactory.instance.objectNode();
         request.put("execute", command).put("id", id).set("arguments", arguments);
         send(request);
-        JsonNode said = await(command, answer, timeoutMs);
-        if (said.has("error")) {
-            throw new MachineException("QEMU refuses " + command + ": "
-                    + said.path("error").path("desc").asText());
-        }
-        return said.path("return");
+        return answer;
     }
 
     private synchronized void send(ObjectNode request) {

@@ -26,7 +26,8 @@ final class Preload {
         try (InputStream in = Preload.class.getResourceAsStream(LIBRARY)) {
             Files.copy(in, library, StandardCopyOption.REPLACE_EXISTING);
         }
-        Map<String, String> environment = new HashMap<>(Map.of("LD_PRELOAD", library.toString()));
+        // QEMU runs in that folder, whose path may have the blank or colon that ends a name here.
+        Map<String, String> environment = new HashMap<>(Map.of("LD_PRELOAD", "./" + LIBRARY));
         if (base != null) {
             environment.put("STARDUST_BASE", base.toString());
         }

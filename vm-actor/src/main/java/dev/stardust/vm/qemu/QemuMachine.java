@@ -19,6 +19,9 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A machine that is a process of QEMU, driven by this one: its RAM is a memory file that both map, its disks are served to it,
@@ -26,6 +29,7 @@ import java.util.concurrent.CompletionStage;
  * after the other on a thread of the machine.
  */
 public final class QemuMachine implements LocalMachine {
+    private static final Logger LOG = LoggerFactory.getLogger(QemuMachine.class);
     private static final long COMMAND_MS = 30_000;
 
     private final QemuSpec spec;
@@ -35,8 +39,13 @@ public final class QemuMachine implements LocalMachine {
     /** How the guest ended, when QEMU has told; on the monitor's thread. */
     private volatile String guestEnd = "";
 
+    private volatile CompletableFuture<Void> stopped = new CompletableFuture<>();
+
+    /** Whether the next time that the guest stops or goes on begins or ends the pause of a migration. */
+    private volatile boolean moves;
+
     // Of operations.
-    private DirtyByHash dirty;
+    private WriteLog dirty;
 
     /** What was saved since the guest stood still: QEMU tells its state once only until it has gone on. */
     private MachineState saved;
@@ -131,25 +140,105 @@ public final class QemuMachine implements LocalMachine {
     }
 
     @Override
+    public GuestMemory memoryToFill() {
+        return parts.memoryToFill();
+    }
+
+    @Override
+    public void filled(long firstPage, long count) {
+        parts.filled(firstPage, count);
+    }
+
+    @Override
     public void restoreState(MachineState state) {
+        life.operate("restore the state of", () -> restore(state, false));
+    }
+
+    @Override
+    public void restoreAndResume(MachineState state) {
         life.operate("restore the state of", () -> {
-            life.requireNew();
-            parts.restore(parts.kind().open(state));
-            life.restored();
+            moves = true;
+            restore(state, true);
+            doResume();
+            moves = false;
         });
+        if (spec.machine().base() != null) {
+            // Not on this thread, which the commit waits for.
+            var unused = life.submit("give back memory of", () -> {
+                if (life.running() && dirty == null) {
+                    parts.forgetFilled();
+                }
+            });
+        }
+    }
+
+    private void restore(MachineState state, boolean runs) {
+        life.requireNew();
+        parts.restore(parts.kind().open(state), runs);
+        life.restored();
+    }
+
+    @Override
+    public void expectState() {
+        life.operate("make ready", () -> {
+            try {
+                parts.state().expect();
+            } catch (IOException e) {
+                throw new MachineException(e.getMessage(), e);
+            }
+        });
+    }
+
+    /** QEMU is asked for the state of a guest that runs: it has begun when it stops that. */
+    @Override
+    public MachineState pauseAndSave(Runnable paused, Runnable meanwhile) {
+        return life.operate("pause and save", () -> {
+            if (life.mustPause()) {
+                saveRunning(paused, meanwhile);
+            } else {
+                paused.run();
+            }
+            return doSaveState();
+        });
+    }
+
+    private void saveRunning(Runnable paused, Runnable meanwhile) {
+        parts.patience().answerAtOnce();
+        stopped = new CompletableFuture<>();
+        moves = true;
+        try {
+            saved = parts.kind().seal(parts.state().save(state -> {
+                CompletableFuture.anyOf(stopped, state).join();
+                paused.run();
+                if (dirty instanceof DirtyByKernel) {
+                    meanwhile.run();
+                }
+            }));
+        } catch (IOException | RuntimeException e) {
+            doPause();
+            throw new MachineException(e.getMessage(), e);
+        } finally {
+            moves = false;
+        }
+        standsStill();
     }
 
     @Override
     public void startDirtyLog() {
         life.operate("log the writes of", () -> {
             forgetWrites();
-            dirty = new DirtyByHash(parts.memory(), parts.host().hasher());
+            dirty = parts.logWrites();
         });
     }
 
     @Override
     public void stopDirtyLog() {
         life.operate("stop logging the writes of", this::forgetWrites);
+    }
+
+    /** Whether the log of its writes is by hashes, and so tells all that was touched at the end. */
+    public boolean logsByHash() {
+        return life.operate("ask for the log of", () -> dirty instanceof DirtyByHash);
     }
 
     private void forgetWrites() {
@@ -165,12 +254,7 @@ public final class QemuMachine implements LocalMachine {
             if (dirty == null) {
                 throw new MachineException("its writes are not being logged");
             }
-            if (life.running()) {
-                parts.refresh(); // Else its pause has.
-                dirty.look(into);
-            } else {
-                dirty.all(into);
-            }
+            dirty.collect(into, life.running());
         });
     }
 
@@ -198,8 +282,16 @@ public final class QemuMachine implements LocalMachine {
         }
         parts.patience().answerAtOnce();
         command("stop");
+        standsStill();
+    }
+
+    private void standsStill() {
         parts.serial().drain();
-        parts.refresh();
+        if (dirty == null) {
+            parts.refresh();
+        } else {
+            dirty.refresh();
+        }
         life.paused();
     }
 
@@ -238,6 +330,17 @@ public final class QemuMachine implements LocalMachine {
                     : "";
         } else if (name.equals("GUEST_PANICKED")) {
             life.end(Phase.FAILED, "guest panicked");
+        } else if (moves && (name.equals("STOP") || name.equals("RESUME"))) {
+            moves = false;
+            stopped.complete(null);
+            // An emulated guest's clock stands still with it, so only QEMU can tell.
+            JsonNode time = event.path("timestamp");
+            LOG.info(
+                    "migration of {}: {} at {} us",
+                    name(),
+                    name,
+                    TimeUnit.SECONDS.toMicros(time.path("seconds").asLong())
+                            + time.path("microseconds").asLong());
         }
     }
 

@@ -62,4 +62,9 @@ public record QemuPart(
     public QemuPart told(Control other) {
         return new QemuPart(name, words, drive, socket, forwards, other);
     }
+
+    /** Whether another process than QEMU writes to the guest's memory for it. */
+    boolean isServedOutside() {
+        return words.stream().anyMatch(word -> word.startsWith("vhost-user-"));
+    }
 }

@@ -10,6 +10,7 @@ import dev.stardust.hypervisor.machine.ConsoleThread;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.Resources;
+import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.hypervisor.nbd.NbdExport;
@@ -18,11 +19,15 @@ import dev.stardust.hypervisor.platform.SerialLog;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
@@ -55,11 +60,15 @@ final class QemuParts {
     /** Null while it is open whether a clone's RAM is its base's or a copy of it. */
     private GuestMemory memory;
 
+    /** The start of its process, null until that has begun; what follows is set when it is over. */
+    private volatile CompletableFuture<Void> started;
+
     private BasePages basePages;
+    private WriteWatch watch;
     private QemuProcess process;
     private SerialLine serial;
     private Monitor monitor;
-    private StateStream state;
+    private volatile StateStream state;
     private PortForwards forwards;
 
     private QemuParts(
@@ -100,16 +109,16 @@ final class QemuParts {
         }
         resources.add(new NbdServer(socket(QemuCommand.DISK_SOCKET), exports));
         if (!HostSystem.IS_LINUX) {
-            start(null, false, Map.of());
+            begin(false, () -> start(null, false, Map.of()));
         } else if (spec.machine().base() == null) {
             memory = resources.add(GuestMemory.create(memoryLayout()));
-            start(memory.path(), true, Preload.environment(spec.folder(), null));
+            begin(spec.machine().boot() == null, this::startShared);
         }
     }
 
     /**
-     * Makes them. The process is there at once, except for a machine with a base: what becomes of its RAM is seen when a state is
-     * restored or its memory is asked for.
+     * Makes them. The process of a machine with a kernel is there at once; that of another starts while its RAM is filled. With a base,
+     * what becomes of its RAM is seen when a state is restored or its memory is asked for.
      *
      * @param space is told of requests that wait for space
      * @param ended hears the exit status and last words of the process
@@ -139,6 +148,42 @@ final class QemuParts {
         return spec.folder().resolve(name);
     }
 
+    private interface Start {
+        void run() throws IOException;
+    }
+
+    private void begin(boolean meanwhile, Start start) throws IOException {
+        if (!meanwhile) {
+            start.run();
+            started = CompletableFuture.completedFuture(null);
+            return;
+        }
+        started = CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        start.run();
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e.getMessage(), e);
+                    }
+                },
+                work -> new Thread(work, "start-" + spec.machine().name()).start());
+    }
+
+    private void awaitStart() {
+        if (started == null) {
+            throw new MachineException("it has no kernel, and no state was restored");
+        }
+        try {
+            started.join();
+        } catch (CompletionException e) {
+            throw new MachineException(e.getCause().getMessage(), e.getCause());
+        }
+    }
+
+    private void startShared() throws IOException {
+        start(memory.path(), true, Preload.environment(spec.folder(), null));
+    }
+
     private void start(String memoryPath, boolean shared, Map<String, String> environment) throws IOException {
         MachineSpec machine = spec.machine();
         List<String> words = new ArrayList<>();
@@ -149,6 +194,9 @@ final class QemuParts {
         words.add(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
         String memoryName = shared ? INPUT : memoryPath;
         words.addAll(QemuCommand.of(spec, host.accelerator(), MachineTypes.here(), memoryName, machine.boot() == null));
+        if (HostSystem.IS_LINUX) {
+            watch = resources.add(new WriteWatch(spec.folder()));
+        }
         try (Listener forSerial = new Listener(socket(QemuCommand.SERIAL_SOCKET));
                 Listener forMonitor = new Listener(socket(QemuCommand.MONITOR_SOCKET))) {
             QemuProcess begun = QemuProcess.start(
@@ -173,9 +221,10 @@ final class QemuParts {
                 ended.accept(status, begun.lastWords());
             });
         }
-        state = new StateStream(monitor, spec.folder());
+        state = resources.add(new StateStream(monitor, spec.folder()));
+        state.prepare(HostSystem.IS_LINUX);
         if (HostSystem.IS_LINUX) {
-            state.prepare();
+            watch.take();
         }
         forwards = new PortForwards(spec, monitor);
         host.afterStart().accept(process.pid());
@@ -198,6 +247,9 @@ final class QemuParts {
         if (event.path("event").asText().equals("SHUTDOWN")) {
             patience.answerAtOnce(); // QEMU ends when none of its requests is under way.
         }
+        if (event.path("event").asText().equals("MIGRATION") && state != null) {
+            state.heard(event.path("data").path("status").asText());
+        }
         events.accept(event);
     }
 
@@ -211,19 +263,23 @@ final class QemuParts {
     }
 
     Monitor monitor() {
-        return requireStarted(monitor);
+        awaitStart();
+        return monitor;
     }
 
     QemuProcess process() {
-        return requireStarted(process);
+        awaitStart();
+        return process;
     }
 
     SerialLine serial() {
-        return requireStarted(serial);
+        awaitStart();
+        return serial;
     }
 
     StateStream state() {
-        return requireStarted(state);
+        awaitStart();
+        return state;
     }
 
     /** What the disks' requests do that find no space. */
@@ -232,14 +288,8 @@ final class QemuParts {
     }
 
     PortForwards forwards() {
-        return requireStarted(forwards);
-    }
-
-    private static <T> T requireStarted(T part) {
-        if (part == null) {
-            throw new MachineException("it has no kernel, and no state was restored");
-        }
-        return part;
+        awaitStart();
+        return forwards;
     }
 
     /** RAM as this process sees it; that of a clone which has not begun becomes a copy of its base, to be written to. */
@@ -250,7 +300,7 @@ final class QemuParts {
         if (memory == null) {
             try {
                 memory = resources.add(GuestMemory.copyOf(spec.machine().base(), memoryLayout()));
-                start(memory.path(), true, Preload.environment(spec.folder(), null));
+                begin(false, this::startShared);
             } catch (IOException e) {
                 throw new MachineException(e.getMessage(), e);
             }
@@ -258,28 +308,80 @@ final class QemuParts {
         return memory;
     }
 
-    /** Puts a state in. A clone whose memory nobody asked for shares the pages of its base with others. */
-    synchronized void restore(byte[] stream) {
+    /** As {@link #memory}, but a clone's stays its base's but for what is {@link #filled}. */
+    synchronized GuestMemory memoryToFill() {
         try {
-            MachineTypes.requireSame(stream, MachineTypes.here());
-            if (memory == null) {
-                memory = resources.add(GuestMemory.fromBase(spec.machine().base(), memoryLayout()));
-                start(
-                        spec.machine().base().toString(),
-                        false,
-                        Preload.environment(spec.folder(), spec.machine().base()));
-                basePages = new BasePages(spec.machine().base(), memory, process.pid());
-            }
+            startClone(true);
+            return memory();
         } catch (IOException e) {
             throw new MachineException(e.getMessage(), e);
         }
+    }
+
+    void filled(long firstPage, long count) {
+        if (memory.file() < 0) {
+            awaitStart();
+            basePages.give(firstPage, count);
+        }
+    }
+
+    /** A clone that runs has them, and this process need not. */
+    void forgetFilled() {
+        if (basePages != null) {
+            memory.revert();
+        }
+    }
+
+    private void startClone(boolean meanwhile) throws IOException {
+        if (memory == null && HostSystem.IS_LINUX) {
+            Path base = spec.machine().base();
+            memory = resources.add(GuestMemory.fromBase(base, memoryLayout()));
+            begin(meanwhile, () -> {
+                start(base.toString(), false, Preload.environment(spec.folder(), base));
+                basePages = new BasePages(base, memory, process.pid());
+            });
+        }
+    }
+
+    /** Puts a state in. A clone whose memory nobody asked for shares the pages of its base with others. */
+    synchronized void restore(byte[] stream, boolean runs) {
         try {
+            MachineTypes.requireSame(stream, MachineTypes.here());
+            startClone(false);
+        } catch (IOException e) {
+            throw new MachineException(e.getMessage(), e);
+        }
+        awaitStart();
+        try {
+            if (runs) {
+                state.expect();
+                // Before the state it says that the guest is to run as soon as it can.
+                var unused = monitor.order("cont", JsonNodeFactory.instance.objectNode());
+            }
             state.restore(stream);
         } catch (IOException | MachineException e) {
             // A QEMU that cannot take a state says why and ends.
             boolean told =
                     process.awaitExit(LAST_WORDS_MS) && !process.lastWords().isEmpty();
             throw new MachineException(told ? process.lastWords() : e.getMessage(), e);
+        }
+    }
+
+    /** Begins a log of the guest's writes; from then on {@link GuestMemory#addTouched} knows of all before it. */
+    WriteLog logWrites() {
+        long bytes = memory().sizeBytes();
+        awaitStart();
+        Optional<ForeignWrites> writes = spec.parts().stream().anyMatch(QemuPart::isServedOutside)
+                ? Optional.empty()
+                : watch.begin(process.pid(), bytes, basePages == null);
+        WriteLog log = writes.<WriteLog>map(exact -> new DirtyByKernel(exact, bytes, basePages))
+                .orElseGet(() -> new DirtyByHash(memory, host.hasher(), this::refresh));
+        try {
+            log.refresh();
+            return log;
+        } catch (RuntimeException e) {
+            log.close();
+            throw e;
         }
     }
 
@@ -292,6 +394,9 @@ final class QemuParts {
 
     /** Ends QEMU, brings the disks to stable storage, frees everything. */
     void close() {
+        if (started != null) {
+            started.exceptionally(told -> null).join();
+        }
         Resources disksToo = new Resources();
         for (BlockBackend backend : backends) {
             disksToo.add(backend);

@@ -1,5 +1,6 @@
 package dev.stardust.vm.qemu;
 
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.MachineException;
@@ -10,12 +11,17 @@ import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
 
 /** Takes a machine's state from QEMU's migration stream, and puts one in, over a socket in the machine's folder. */
-final class StateStream {
+final class StateStream implements AutoCloseable {
     private static final long TIMEOUT_MS = 30_000;
-    private static final long POLL_MS = 1;
+    private static final String COMPLETED = "completed";
+    private static final Set<String> ENDS = Set.of(COMPLETED, "failed", "cancelled");
 
     /** Fits a frame of the worker's protocol. */
     private static final int MAX_BYTES = 15 << 20;
@@ -26,49 +32,100 @@ final class StateStream {
     private final Monitor monitor;
     private final Path socket;
 
+    /** How the migration under way has ended, in QEMU's word. */
+    private volatile CompletableFuture<String> end = new CompletableFuture<>();
+
+    private SocketChannel incoming;
+
     /** Of a machine with that folder. */
     StateStream(Monitor monitor, Path folder) {
         this.monitor = monitor;
         this.socket = folder.resolve(QemuCommand.STATE_SOCKET);
     }
 
-    /** Both ends leave RAM out where it is in a shared file. */
-    void prepare() {
+    /** @param shared whether RAM is in a shared file, and so left out by both ends */
+    void prepare(boolean shared) {
         ObjectNode arguments = JsonNodeFactory.instance.objectNode();
-        arguments
-                .putArray("capabilities")
-                .addObject()
-                .put("capability", "x-ignore-shared")
-                .put("state", true);
+        ArrayNode capabilities = arguments.putArray("capabilities");
+        for (String capability : shared ? List.of("x-ignore-shared", "events") : List.of("events")) {
+            capabilities.addObject().put("capability", capability).put("state", true);
+        }
         monitor.execute("migrate-set-capabilities", arguments, TIMEOUT_MS);
         ObjectNode limits = JsonNodeFactory.instance.objectNode().put("max-bandwidth", BYTES_PER_S);
         monitor.execute("migrate-set-parameters", limits, TIMEOUT_MS);
     }
 
+    /** QEMU has told the status of its migration. */
+    void heard(String status) {
+        if (ENDS.contains(status)) {
+            end.complete(status);
+        }
+    }
+
     /** The state of a machine that stands still. */
     byte[] save() throws IOException {
+        try (SocketChannel channel = beginSave()) {
+            return readAll(channel);
+        }
+    }
+
+    /**
+     * The state of a machine that runs, which QEMU stops once it has told what does not change.
+     *
+     * @param meanwhile is given what completes when the state is there, or will not come
+     */
+    byte[] save(Consumer<CompletableFuture<?>> meanwhile) throws IOException {
+        try (SocketChannel channel = beginSave()) {
+            CompletableFuture<byte[]> state = CompletableFuture.supplyAsync(
+                    () -> {
+                        try {
+                            return readAll(channel);
+                        } catch (IOException e) {
+                            throw new MachineException(e.getMessage(), e);
+                        }
+                    },
+                    work -> new Thread(work, "state").start());
+            try {
+                meanwhile.accept(state);
+            } finally {
+                state.exceptionally(told -> null).join();
+            }
+            return state.join();
+        } catch (CompletionException e) {
+            throw new MachineException(e.getCause().getMessage(), e.getCause());
+        }
+    }
+
+    private SocketChannel beginSave() throws IOException {
+        end = new CompletableFuture<>();
         try (Listener listener = new Listener(socket)) {
             monitor.execute("migrate", uri(), TIMEOUT_MS);
-            byte[] state;
-            try (SocketChannel channel = listener.accept(TIMEOUT_MS)) {
-                state = readAll(channel);
-            }
-            awaitEnd();
-            return state;
+            return listener.accept(TIMEOUT_MS);
+        }
+    }
+
+    /** Has a machine that waits for a state begin to read one. */
+    void expect() throws IOException {
+        if (incoming != null) {
+            return;
+        }
+        Files.deleteIfExists(socket);
+        monitor.execute("migrate-incoming", uri(), TIMEOUT_MS);
+        try {
+            incoming = SocketChannel.open(UnixDomainSocketAddress.of(socket));
+        } finally {
+            Files.deleteIfExists(socket);
         }
     }
 
     /** Puts a state into a machine that waits for one. */
     void restore(byte[] state) throws IOException {
-        Files.deleteIfExists(socket);
-        monitor.execute("migrate-incoming", uri(), TIMEOUT_MS);
-        try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+        expect();
+        try (SocketChannel channel = incoming) {
             ByteBuffer bytes = ByteBuffer.wrap(state);
             while (bytes.hasRemaining()) {
                 channel.write(bytes);
             }
-        } finally {
-            Files.deleteIfExists(socket);
         }
         awaitEnd();
     }
@@ -77,30 +134,26 @@ final class StateStream {
         return JsonNodeFactory.instance.objectNode().put("uri", "unix:" + QemuCommand.STATE_SOCKET);
     }
 
-    private static byte[] readAll(SocketChannel channel) throws IOException {
+    private byte[] readAll(SocketChannel channel) throws IOException {
         KeptBytes state = new KeptBytes(MAX_BYTES);
         state.addAll(Channels.newInputStream(channel));
+        awaitEnd();
         return state.toArray();
     }
 
     private void awaitEnd() {
-        long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS);
-        while (true) {
+        String status = monitor.awaitEvent("the end of its migration", end, TIMEOUT_MS);
+        if (!status.equals(COMPLETED)) {
             var said = monitor.execute("query-migrate", JsonNodeFactory.instance.objectNode(), TIMEOUT_MS);
-            String status = said.path("status").asText();
-            if (status.equals("completed")) {
-                return;
-            }
-            if (status.equals("failed") || System.nanoTime() > endNs) {
-                throw new MachineException("QEMU's state is " + status + ": "
-                        + said.path("error-desc").asText("no reason given"));
-            }
-            try {
-                Thread.sleep(POLL_MS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new MachineException("interrupted while QEMU moved its state", e);
-            }
+            throw new MachineException(
+                    "QEMU's state is " + status + ": " + said.path("error-desc").asText("no reason given"));
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (incoming != null) {
+            incoming.close();
         }
     }
 }

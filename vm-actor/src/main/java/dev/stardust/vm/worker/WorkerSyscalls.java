@@ -3,6 +3,7 @@ package dev.stardust.vm.worker;
 import dev.stardust.hypervisor.kvm.KvmIoctl;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.sandbox.Seccomp;
 import dev.stardust.hypervisor.sandbox.Syscall;
 import dev.stardust.hypervisor.virtio.net.TunIoctl;
@@ -32,6 +33,9 @@ final class WorkerSyscalls {
     /** Commands of fcntl(2): descriptors and their flags. Not F_SETOWN and F_SETSIG, which send signals to others. */
     private static final long[] FCNTL = {0, 1, 2, 3, 4, 1030};
 
+    /** Of userfaultfd(2): the kernel cannot be made to wait by it. */
+    private static final int UFFD_USER_MODE_ONLY = 1;
+
     private static final int AF_UNIX = 1;
 
     /** What asks a socket for an interface's number, and what taps take. */
@@ -60,24 +64,25 @@ final class WorkerSyscalls {
         return connects ? filter.allow(Syscall.CONNECT, Syscall.SENDMSG) : filter;
     }
 
-    /** A filter for this process, which has a child that it waits for, looks into and may end. */
+    /** A filter for this process, which has a child that it waits for, looks into, fills and may end. */
     static Seccomp filterBeside(long child) {
-        return filter(true)
-                .allow(Syscall.WAIT4, Syscall.WAITID, Syscall.PROCESS_VM_READV)
+        return others(ForeignWrites.ioctls())
+                .allow(Syscall.CONNECT, Syscall.SENDMSG, Syscall.WAIT4, Syscall.WAITID, Syscall.PROCESS_VM_READV)
+                .allowIf(Syscall.PROCESS_VM_WRITEV, 0, child)
                 .allowIf(Syscall.KILL, 0, child);
     }
 
     /**
      * A filter for this process and the programs that it starts, which need far more than it does: without what no program
-     * of ours needs, and what bugs of kernels are found in.
+     * of ours needs, and what bugs of kernels are found in. Each QEMU gives up userfaultfd and process_vm_writev before its guest runs.
      */
     static Seccomp filterOfStarter() {
         return new Seccomp()
                 .allowIfMasked(Syscall.CLONE, 0, CLONE_NEW_NAMESPACES, 0)
+                .allowIfMasked(Syscall.USERFAULTFD, 0, UFFD_USER_MODE_ONLY, UFFD_USER_MODE_ONLY)
                 .refuse(Syscall.CLONE3, Errno.ENOSYS)
                 .refuse(
                         Syscall.PTRACE,
-                        Syscall.PROCESS_VM_WRITEV,
                         Syscall.PIDFD_GETFD,
                         Syscall.KCMP,
                         Syscall.UNSHARE,
@@ -102,7 +107,6 @@ final class WorkerSyscalls {
                         Syscall.KEXEC_FILE_LOAD,
                         Syscall.BPF,
                         Syscall.PERF_EVENT_OPEN,
-                        Syscall.USERFAULTFD,
                         Syscall.IO_URING_SETUP,
                         Syscall.IO_URING_ENTER,
                         Syscall.IO_URING_REGISTER,

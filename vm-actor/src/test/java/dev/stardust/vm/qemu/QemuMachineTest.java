@@ -1,5 +1,6 @@
 package dev.stardust.vm.qemu;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -14,6 +15,7 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.ForeignPages;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -30,6 +32,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -156,6 +159,8 @@ class QemuMachineTest {
         QemuMachine to = machine(spec("to"));
         DirtyBitmap dirty = DirtyBitmap.forBytes(from.memory().sizeBytes());
         from.startDirtyLog();
+        from.memory().addTouched(dirty);
+        copy(dirty, from.memory(), to.memory());
         for (int round = 0; round < 3; round++) {
             dirty.clear();
             long before = from.memory().getU32(COUNTER);
@@ -234,7 +239,7 @@ class QemuMachineTest {
         again.restoreState(state);
         goesOn(again, counter);
 
-        // As a migration does: memory of its own that starts as the base, and the pages that differ.
+        // Memory of its own that starts as the base, and the pages that differ.
         QemuMachine moved = machine(spec("moved").withBase(based.base()));
         DirtyBitmap pages = DirtyBitmap.forBytes(clone.memory().sizeBytes());
         clone.startDirtyLog();
@@ -280,6 +285,110 @@ class QemuMachineTest {
         to.restoreState(state);
         assertEquals(counter, checked(to.memory()));
         goesOn(to, counter);
+    }
+
+    @Test
+    void theLibraryIsPreloadedFromAFolderOfAnyName() throws Exception {
+        Path folder = Files.createDirectories(dir.resolve("my data:1"));
+        QemuMachine machine = machine(MachineSpec.of("odd", MEMORY_MIB, folder.resolve("serial.log"))
+                .withConsole(folder.resolve("console.sock")));
+        String maps = Files.readString(Path.of("/proc/" + machine.processId() + "/maps"));
+        assertTrue(maps.contains("my data:1/preload.so"), maps);
+    }
+
+    @Test
+    void aGuestIsHandedOverByWhatItsLogTells() throws Exception {
+        handOver(running("from"), machine(spec("to")));
+    }
+
+    @Test
+    void aCloneThatIsHandedOverGoesOnSharingItsBase() throws Exception {
+        Based based = base();
+        QemuMachine to = machine(spec("to").withBase(based.base()));
+        handOver(clone("from", based), to);
+
+        DirtyBitmap own = DirtyBitmap.forBytes(MEMORY_MIB << 20);
+        ForeignPages.of(to.processId(), based.base(), MEMORY_MIB << 20).addTouched(own);
+        assertTrue(own.cardinality() >= 256 && own.cardinality() < 300, () -> own.cardinality() + " pages of its own");
+    }
+
+    private static void handOver(QemuMachine from, QemuMachine to) throws Exception {
+        GuestMemory there = to.memoryToFill();
+        DirtyBitmap dirty = DirtyBitmap.forBytes(there.sizeBytes());
+        pausedAfter(from, checked(pausedMemory(from)) + 1000);
+        done(from.resume());
+        from.startDirtyLog();
+        assertEquals(!KernelWrites.areTold(), from.logsByHash());
+        from.memory().addTouched(dirty);
+        for (int round = 0; round < 3; round++) {
+            from.collectDirty(dirty);
+            copy(dirty, from.memory(), there);
+            dirty.forEachRun(to::filled);
+            dirty.clear();
+            to.expectState();
+        }
+        AtomicInteger told = new AtomicInteger();
+        MachineState state = from.pauseAndSave(told::incrementAndGet, () -> {
+            from.collectDirty(dirty);
+            copy(dirty, from.memory(), there);
+            dirty.forEachRun(to::filled);
+            dirty.clear();
+        });
+        assertEquals(1, told.get());
+        assertEquals(Phase.PAUSED, from.statusNow().phase());
+        from.collectDirty(dirty);
+        assertTrue(from.logsByHash() || dirty.cardinality() == 0, () -> dirty.cardinality() + " pages");
+        copy(dirty, from.memory(), there);
+        dirty.forEachRun(to::filled);
+        from.stopDirtyLog();
+
+        // A new log begins with a look at all of a clone.
+        from.startDirtyLog();
+        assertArrayEquals(all(from.memory()), all(there));
+        long counter = checked(there);
+        to.restoreAndResume(state);
+        assertEquals(Phase.RUNNING, to.statusNow().phase());
+        pausedAfter(to, counter + 1000);
+        pausedAfter(from, counter + 1000);
+    }
+
+    @Test
+    void aGuestWhoseHandingOverFailsStandsStillAndCanGoOn() throws Exception {
+        QemuMachine machine = running("a");
+        Runnable failure = () -> {
+            throw new IllegalStateException("the target is gone");
+        };
+        String text = assertThrows(MachineException.class, () -> machine.pauseAndSave(failure, failure))
+                .getMessage();
+        assertTrue(text.contains("the target is gone"), text);
+        goesOn(machine, checked(machine.memory()));
+        assertTrue(done(machine.saveState()).bytes().length > 1000);
+    }
+
+    private static GuestMemory pausedMemory(QemuMachine machine) {
+        done(machine.pause());
+        return machine.memory();
+    }
+
+    private static byte[] all(GuestMemory memory) {
+        byte[] all = new byte[MEMORY_MIB << 20];
+        memory.read(0, all);
+        return all;
+    }
+
+    @Test
+    void aQemuThatStartsWhileItsMemoryIsFilledAndFailsSaysSoBeforeAnyStateComes() throws Exception {
+        MachineSpec spec = spec("bad");
+        QemuMachine machine = QemuMachine.create(
+                new QemuSpec(
+                        spec, spec.serialLog().getParent(), List.of(QemuPart.of("odd", "-device", "no-such-device"))),
+                List.of(),
+                phases::add,
+                new QemuHost(Accelerator.TCG, Blake3::hashPages, null, processes::add));
+        machines.add(machine);
+        machine.memoryToFill().putU8(0, 1);
+        String text = assertThrows(MachineException.class, machine::expectState).getMessage();
+        assertTrue(text.contains("QEMU did not start") && text.contains("no-such-device"), text);
     }
 
     private record Based(Path base, MachineState state, long counter) {}

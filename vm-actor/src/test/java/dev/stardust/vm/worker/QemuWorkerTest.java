@@ -14,6 +14,7 @@ import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.DiskImages;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.CountingGuest;
+import dev.stardust.vm.qemu.KernelWrites;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
@@ -260,6 +261,18 @@ class QemuWorkerTest {
     private void assertRoundsMissNothing(RemoteMachine machine) throws Exception {
         Exports.assertRoundsMissNothing(machine, data.resolve("vms").resolve(machine.name()), () -> {
             Thread.sleep(500);
+            Path qemu = Path.of(
+                    "/proc/" + qemus(machine.name()).findFirst().orElseThrow().pid());
+            // The flag of a mapping whose writes a userfaultfd notes; QEMU itself has kept none.
+            assertEquals(
+                    KernelWrites.areTold(),
+                    Files.readString(qemu.resolve("smaps"), StandardCharsets.ISO_8859_1)
+                            .contains(" uw"));
+            try (Stream<Path> files = Files.list(qemu.resolve("fd"))) {
+                for (Path file : files.toList()) {
+                    assertFalse(Files.readSymbolicLink(file).toString().contains("userfaultfd"), file::toString);
+                }
+            }
             return null;
         });
     }

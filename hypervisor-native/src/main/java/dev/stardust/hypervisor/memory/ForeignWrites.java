@@ -1,0 +1,121 @@
+package dev.stardust.hypervisor.memory;
+
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.NativeException;
+import dev.stardust.hypervisor.libc.OpenFlags;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+
+/**
+ * Which pages another process writes, told by the kernel: they are protected by a userfaultfd of that process, under which a write only
+ * takes the protection off and nobody waits. Linux 6.7; see PAGEMAP_SCAN(2const). For one thread.
+ */
+public final class ForeignWrites implements AutoCloseable {
+    private static final long UFFDIO_REGISTER = 0xC020_AA00L;
+    private static final long UFFDIO_UNREGISTER = 0x8010_AA01L;
+    private static final long UFFDIO_WRITEPROTECT = 0xC018_AA06L;
+    private static final long PAGEMAP_SCAN = 0xC060_6610L;
+
+    private static final long REGISTER_MODE_WP = 2;
+    private static final long WRITEPROTECT_MODE_WP = 1;
+
+    /** PM_SCAN_WP_MATCHING and PM_SCAN_CHECK_WPASYNC. */
+    private static final long PROTECT_OR_FAIL = 3;
+
+    private static final long WRITTEN = 1 << 1;
+    private static final long OF_FILE = 1 << 2;
+    private static final long PRESENT = 1 << 3;
+    private static final long SWAPPED = 1 << 4;
+
+    private static final int SCAN_BYTES = 96;
+    private static final int WALK_END_AT = 32;
+    private static final int REGION_BYTES = 24;
+    private static final int REGIONS = 512;
+
+    private final int faults;
+    private final long address;
+    private final long sizeBytes;
+    private final boolean shared;
+    private final int pageMap;
+    private boolean registered;
+    private final ByteBuffer argument = ByteBuffer.allocateDirect(SCAN_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    private final ByteBuffer regions =
+            ByteBuffer.allocateDirect(REGIONS * REGION_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+
+    /**
+     * Begins to note writes. The first collection of a private mapping has all pages that are the process's own.
+     *
+     * @param faults its userfaultfd, with UFFD_FEATURE_WP_ASYNC; stays the caller's
+     * @param shared whether the mapping at that address is a shared one
+     * @throws NativeException if the kernel will not, as when the mapping belongs to another userfaultfd
+     */
+    public ForeignWrites(long pid, int faults, long address, long sizeBytes, boolean shared) {
+        this.faults = faults;
+        this.address = address;
+        this.sizeBytes = sizeBytes;
+        this.shared = shared;
+        pageMap = Libc.open("/proc/" + pid + "/pagemap", OpenFlags.READ_ONLY);
+        try {
+            Libc.check(ask(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP), "watching for writes");
+            registered = true;
+            if (shared) {
+                // Also pages that are not mapped, as one may cease to be after it was written.
+                Libc.check(
+                        ask(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP), "protecting pages");
+            }
+        } catch (NativeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    /** The ioctls that it makes. */
+    public static long[] ioctls() {
+        return new long[] {UFFDIO_REGISTER, UFFDIO_UNREGISTER, UFFDIO_WRITEPROTECT, PAGEMAP_SCAN};
+    }
+
+    /** Adds the pages that were written since the last call; one that is written meanwhile is in this collection or the next. */
+    public void collect(DirtyBitmap into) {
+        long end = address + sizeBytes;
+        long inverted = shared ? 0 : OF_FILE;
+        long anyOf = shared ? 0 : PRESENT | SWAPPED;
+        for (long from = address; from < end; from = argument.getLong(WALK_END_AT)) {
+            int found = Libc.check(
+                    ask(
+                            pageMap,
+                            PAGEMAP_SCAN,
+                            SCAN_BYTES,
+                            PROTECT_OR_FAIL,
+                            from,
+                            end,
+                            0,
+                            Libc.address(regions),
+                            REGIONS,
+                            0,
+                            inverted,
+                            WRITTEN | inverted,
+                            anyOf,
+                            WRITTEN),
+                    "asking for written pages");
+            for (int i = 0; i < found; i++) {
+                long first = regions.getLong(i * REGION_BYTES);
+                into.setBytes(first - address, regions.getLong(i * REGION_BYTES + Long.BYTES) - first);
+            }
+        }
+    }
+
+    private int ask(int fd, long request, long... fields) {
+        argument.clear().asLongBuffer().put(fields);
+        return Libc.C.ioctl(fd, request, Libc.address(argument));
+    }
+
+    /** Lets it write at full speed again, if it lives. */
+    @Override
+    public void close() {
+        // Some kernels would else take the mapping from the userfaultfd that it belongs to.
+        if (registered) {
+            var unused = ask(faults, UFFDIO_UNREGISTER, address, sizeBytes);
+        }
+        Libc.C.close(pageMap);
+    }
+}
