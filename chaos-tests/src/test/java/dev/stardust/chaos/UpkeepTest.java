@@ -117,6 +117,7 @@ class UpkeepTest {
 
         long unknown = sent("there", "node-2");
         assertTrue(unknown > 16 << 20, "sent " + unknown);
+        operator.await("/events?name=there", "", "has moved from node-1 to node-2, with a pause of");
         assertTrue(sent("like", "node-2") < unknown / 10, "the equal pages of a VM that runs there");
         assertTrue(sent("there", "node-1") < unknown / 10, "its own older copy");
         assertTrue(sent("apart", "node-2") > 16 << 20, "a strict VM gets nothing of others");
@@ -240,7 +241,8 @@ class UpkeepTest {
                         .map(n -> operator.of("app-" + n, "host"))
                         .distinct()
                         .count());
-        operator.type("deployment scale shop apps=2").refused(2, "did you mean app?");
+        operator.type("deployment scale shop apps=2")
+                .refused(2, "stardust: vms: there is no entry apps with a count; did you mean app?");
         operator.type("deployment scale shop app=4").refused(6, "are to be apart");
 
         String third = operator.of("app-3", "uptimeMs");

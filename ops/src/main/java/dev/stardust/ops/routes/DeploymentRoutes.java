@@ -136,6 +136,7 @@ final class DeploymentRoutes {
 
     private static String counted(Plan plan) {
         return plan.changes().stream()
+                .filter(change -> !change.change().equals(VmChange.Kind.GONE.label()))
                 .collect(Collectors.groupingBy(Change::change, TreeMap::new, Collectors.counting()))
                 .entrySet()
                 .stream()
@@ -226,7 +227,14 @@ final class DeploymentRoutes {
         try {
             return DeploymentSpec.parse(fileName, text, counts);
         } catch (SpecException e) {
-            throw new ClusterException(ErrorCode.USAGE, e.getMessage());
+            // A file that is scaled was right: its lines are not to blame.
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    counts.isEmpty()
+                            ? e.getMessage()
+                            : e.errors().stream()
+                                    .map(error -> error.path() + ": " + error.message())
+                                    .collect(Collectors.joining("\n")));
         }
     }
 

@@ -118,7 +118,19 @@ final class MigrationRoutes {
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
             return member.leader()
                     .decide("booking room on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
-                    .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0));
+                    .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0))
+                    .thenApply(done -> {
+                        member.keepers()
+                                .events()
+                                .add(
+                                        "vm",
+                                        vm,
+                                        "has moved from " + picture.hostName(place.host()) + " to " + done.to()
+                                                + (done.pausedUs() == 0
+                                                        ? ""
+                                                        : ", with a pause of " + done.pausedUs() / 1000 + " ms"));
+                        return done;
+                    });
         });
     }
 
