@@ -36,6 +36,14 @@ final class DiskFaults {
         require(!LocalCluster.nodeProcesses(host).isEmpty(), host.name() + " has ended on its full disk");
         SmallDisks.makeRoom(host);
         stage.settle();
+        // It looks at its disk once a second.
+        LocalCluster.await(
+                host.name() + " is known to have room", Stage.LIMIT_MS, () -> stage.nodes().members().stream()
+                        .allMatch(asked -> stage.nodes()
+                                .client(asked)
+                                .get("/cluster")
+                                .path("full")
+                                .isEmpty()));
         probe.requireReadOn(host);
         probe.remove();
         return became;
