@@ -67,7 +67,7 @@ public final class Hosts {
     public <M, R> CompletionStage<R> ask(
             String hostId, String actor, Duration timeout, String what, Function<ActorRef<R>, M> message) {
         ActorSystem<?> now = system.get();
-        return whileItLives(now, AskPattern.<M, R>ask(actor(hostId, actor), message::apply, timeout, now.scheduler()))
+        return whileItLives(now, asked(now, actor(hostId, actor), timeout, message))
                 .exceptionally(failure -> {
                     if (Causes.of(failure) instanceof ClusterException) {
                         throw new ClusterException(ErrorCode.TIMEOUT, what + ": " + Causes.text(failure));
@@ -79,6 +79,19 @@ public final class Hosts {
                     }
                     throw new ClusterException(ErrorCode.INTERNAL, what + ": " + Causes.text(failure));
                 });
+    }
+
+    private static <M, R> CompletionStage<R> asked(
+            ActorSystem<?> asker, ActorRef<M> actor, Duration timeout, Function<ActorRef<R>, M> message) {
+        try {
+            return AskPattern.<M, R>ask(actor, message::apply, timeout, asker.scheduler());
+        } catch (IllegalStateException ofEndedTimer) {
+            return CompletableFuture.failedStage(lostTouch()); // The next actor system is not there yet.
+        }
+    }
+
+    private static ClusterException lostTouch() {
+        return new ClusterException(ErrorCode.TIMEOUT, "this node has lost touch with the cluster meanwhile");
     }
 
     /** The answer to an actor system that has ended never comes, and some are waited for for hours. */
@@ -94,8 +107,7 @@ public final class Hosts {
         Set<Runnable> fresh = ConcurrentHashMap.newKeySet();
         Set<Runnable> known = open.putIfAbsent(asker, fresh);
         Set<Runnable> all = Objects.requireNonNullElse(known, fresh);
-        Runnable giveUp = () -> told.completeExceptionally(
-                new ClusterException(ErrorCode.TIMEOUT, "this node has lost touch with the cluster meanwhile"));
+        Runnable giveUp = () -> told.completeExceptionally(lostTouch());
         all.add(giveUp);
         var unused = told.whenComplete((done, failure) -> all.remove(giveUp));
         if (known == null) {
