@@ -15,7 +15,7 @@ main_sources() {
   for module in hypervisor-native cluster chunk-actor vm-actor migration scheduler ops; do
     printf '%s\n' "$root/$module/src/main"
   done
-  printf '%s\n' "$root/hypervisor-native/src/guest" "$root"/vm-actor/src/{agent,memory,qemu}
+  printf '%s\n' "$root/hypervisor-native/src/guest" "$root"/vm-actor/src/{agent,memory,qemu} "$root/migration/src/pages"
 }
 
 built() { [ -e "$STAMP" ]; }

@@ -10,6 +10,7 @@ import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.member.FileWork;
+import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -144,6 +145,36 @@ class UpkeepTest {
         assertTrue(told.contains("its guest slowed by"), told);
         works("busy", "node-2");
         operator.out("deployment rm --force busy");
+    }
+
+    @Test
+    void aBusyGuestComesBackToWhatItLeftAndMovesOnFromThatWhole() throws Exception {
+        operator.with(
+                        "deploy",
+                        file(
+                                        "back",
+                                        "",
+                                        "name: back, placement: {prefer: {rack: node-1}}, args: fill_mib=32 ws_mib=1 rate_mibs=2 random_pct=100 seed=4 hb_ms=100 disk_read=0")
+                                .replace("32MiB", "48MiB"))
+                .ok();
+        works("back", "node-1");
+        boolean ours = operator.of("back", "hypervisor").startsWith("kvm");
+        // Our own VMM maps the copy, once that is synced.
+        for (int trip = 1; trip == 1 || (ours && !mapsItsCopy("back")); trip++) {
+            assertTrue(trip <= 10, "its copy is never mapped");
+            sent("back", "node-2");
+            long back = sent("back", "node-1");
+            assertTrue(back < 16 << 20, "sent " + back);
+        }
+        assertEquals(ours, mapsItsCopy("back"));
+        FileTree.delete(cluster.nodes().member("node-2").data().resolve("moved"));
+        assertTrue(sent("back", "node-2") > 32 << 20, "also what it has not touched since");
+        operator.out("deployment rm --force back");
+    }
+
+    private static boolean mapsItsCopy(String vm) throws IOException {
+        return Files.readString(Path.of("/proc", operator.of(vm, "workerPid"), "maps"))
+                .contains("/own.mem");
     }
 
     @Test

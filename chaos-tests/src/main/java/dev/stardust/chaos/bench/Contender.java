@@ -35,4 +35,7 @@ interface Contender {
      * @param note what else there is to say of it, for the log
      */
     record Moved(long totalMs, long sendingMs, long ramBytes, long diskBytes, long pausedUs, String note) {}
+
+    /** Does before a move what is no part of it, and would disturb it. */
+    default void prepare() throws IOException {}
 }

@@ -86,6 +86,7 @@ final class MigrateBench {
     }
 
     private static Sample measure(Contender contender) throws IOException {
+        contender.prepare();
         long quietFrom = lastHeartbeat(contender);
         Network.Namespace source = contender.host();
         WireMeter sent = new WireMeter(source::sentBytes, System::nanoTime);

@@ -95,10 +95,14 @@ final class StardustContender implements Contender {
     }
 
     @Override
-    public Moved move() throws IOException {
+    public void prepare() throws IOException {
         if (known != Known.OLDER_COPY) {
             FileTree.delete(cluster.member(1 - at).data().resolve("moved"));
         }
+    }
+
+    @Override
+    public Moved move() throws IOException {
         // A second name for the source's file, since the source deletes its own.
         Files.deleteIfExists(kept);
         Files.createLink(kept, serial());

@@ -8,6 +8,9 @@ public final class Blake3 {
     /** Bytes of a page for {@link #hashPages}. */
     public static final int PAGE_BYTES = 4096;
 
+    /** Bytes of a block for {@link #hashBlocks}. */
+    public static final int BLOCK_BYTES = 64;
+
     private static final int CHUNK_START = 1;
     private static final int CHUNK_END = 1 << 1;
     private static final int PARENT = 1 << 2;
@@ -80,6 +83,15 @@ public final class Blake3 {
         }
     }
 
+    /** As {@link #hashPages}, of blocks of 64 bytes. */
+    public static void hashBlocks(long address, int blocks, long output) {
+        Lanes lanes = SCRATCH.get().lanes();
+        for (int done = 0; done < blocks; done += BATCH) {
+            int n = Math.min(BATCH, blocks - done);
+            lanes.hashBlocks(address + (long) done * BLOCK_BYTES, n, output + (long) done * ChunkId.BYTES);
+        }
+    }
+
     private static final class Scratch {
         private final NativeBuffer memory = new NativeBuffer(Blake3Library.HASHER_BYTES + ChunkId.BYTES);
         private final long hasher = memory.address();
@@ -139,6 +151,11 @@ public final class Blake3 {
             LIBRARY.blake3_hash_many(inputs, 2L * n, 1, key, 0, 0, PARENT, 0, 0, parents);
             pointTo(parents, 2 * CV, n);
             LIBRARY.blake3_hash_many(inputs, n, 1, key, 0, 0, PARENT | ROOT, 0, 0, output);
+        }
+
+        void hashBlocks(long blocks, int n, long output) {
+            pointTo(blocks, BLOCK_BYTES, n);
+            LIBRARY.blake3_hash_many(inputs, n, 1, key, 0, 0, ROOT, CHUNK_START, CHUNK_END, output);
         }
 
         private void pointTo(long first, int stride, int n) {

@@ -1,14 +1,10 @@
 package dev.stardust.chunk.chunk;
 
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.PackedLibrary;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import jnr.ffi.LibraryLoader;
 import jnr.ffi.annotations.IgnoreError;
-import org.alephium.blake3jni.Blake3Jni;
 
 /**
  * The C functions of libblake3 1.x ({@code blake3.h}, {@code blake3_impl.h}) as the jar of blake3-jni carries them for
@@ -42,34 +38,17 @@ public interface Blake3Library {
             int flagsEnd,
             long output);
 
-    /** Unpacks the library into a private temp folder, loads it and removes the file again. */
+    /** The library, or Java in its place where it does not run. */
     static Blake3Library load() {
         if (!HostSystem.IS_LINUX || !System.getProperty("os.arch").equals("amd64")) {
             return new JavaBlake3();
         }
-        String name = "libblake3.so";
+        NativeBuffer scratch = new NativeBuffer(HASHER_BYTES);
         try {
-            Path folder = Files.createTempDirectory("stardust-blake3-");
-            Path file = folder.resolve(name);
-            try (InputStream in = Blake3Jni.class.getResourceAsStream("/" + name)) {
-                Files.copy(in, file);
-                Blake3Library library =
-                        LibraryLoader.create(Blake3Library.class).load(file.toString());
-                NativeBuffer scratch = new NativeBuffer(HASHER_BYTES);
-                // jnr-ffi maps a library at the first call; afterwards the file is not needed any more.
-                library.blake3_hasher_init(scratch.address());
-                return library;
-            } catch (UnsatisfiedLinkError e) {
-                UnsatisfiedLinkError better = new UnsatisfiedLinkError("cannot load " + file + ": " + e.getMessage()
-                        + "; if that folder is mounted noexec, set -Djava.io.tmpdir to one that is not");
-                better.initCause(e);
-                throw better;
-            } finally {
-                Files.deleteIfExists(file);
-                Files.deleteIfExists(folder);
-            }
+            return PackedLibrary.load(
+                    Blake3Library.class, "/libblake3.so", library -> library.blake3_hasher_init(scratch.address()));
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot unpack " + name + " into the temp folder", e);
+            throw new UncheckedIOException("cannot unpack libblake3.so into the temp folder", e);
         }
     }
 }

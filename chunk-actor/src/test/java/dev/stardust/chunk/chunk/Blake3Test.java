@@ -63,6 +63,20 @@ class Blake3Test {
     }
 
     @Test
+    void blocksHashedSideBySideHaveTheirOwnHashes() {
+        int blocks = 300;
+        NativeBuffer data = new NativeBuffer(blocks * Blake3.BLOCK_BYTES);
+        new Random(2).ints(data.capacity() / Integer.BYTES).forEach(data.buffer()::putInt);
+        NativeBuffer out = new NativeBuffer(blocks * ChunkId.BYTES);
+        Blake3.hashBlocks(data.address(), blocks, out.address());
+        for (long i = 0; i < blocks; i++) {
+            assertEquals(
+                    Blake3.hash(data.address() + i * Blake3.BLOCK_BYTES, Blake3.BLOCK_BYTES),
+                    ChunkId.get(out.address() + i * ChunkId.BYTES));
+        }
+    }
+
+    @Test
     void withoutTheNativeLibraryHashesAreTheSame() {
         NativeBuffer data = new NativeBuffer(200_000);
         NativeBuffer out = new NativeBuffer(ChunkId.BYTES);

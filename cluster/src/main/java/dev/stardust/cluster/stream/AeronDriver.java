@@ -33,8 +33,10 @@ public final class AeronDriver implements AutoCloseable {
 
     private final MediaDriver driver;
     private final Path folder;
+    private final RestingIdle idle;
 
-    private AeronDriver(MediaDriver driver, Path folder) {
+    private AeronDriver(MediaDriver driver, Path folder, RestingIdle idle) {
+        this.idle = idle;
         this.driver = driver;
         this.folder = folder;
     }
@@ -59,12 +61,13 @@ public final class AeronDriver implements AutoCloseable {
             Files.createDirectories(folder.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
             HelperIdle helper = new HelperIdle();
+            RestingIdle idle = new RestingIdle(2, helper::wake);
             MediaDriver driver = MediaDriver.launch(new MediaDriver.Context()
                     .aeronDirectoryName(folder.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
                     .dirDeleteOnShutdown(true)
                     .threadingMode(ThreadingMode.SHARED)
-                    .sharedIdleStrategy(new RestingIdle(2, helper::wake))
+                    .sharedIdleStrategy(idle)
                     .publicationTermBufferLength(TERM_BYTES)
                     .ipcTermBufferLength(TERM_BYTES)
                     .asyncExecutorIdleStrategy(helper)
@@ -82,7 +85,7 @@ public final class AeronDriver implements AutoCloseable {
                     .publicationUnblockTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS + 5_000))
                     .errorHandler(AeronDriver::log));
             fillLossReport(driver);
-            return new AeronDriver(driver, folder);
+            return new AeronDriver(driver, folder, idle);
         } catch (IOException | RuntimeException e) {
             throw new StreamException(Reason.DRIVER, "cannot start a media driver in " + folder, e);
         }
@@ -106,6 +109,11 @@ public final class AeronDriver implements AutoCloseable {
         } else {
             LOG.warn("media driver: {}", e.toString());
         }
+    }
+
+    /** A stream is about to be opened, which is quicker if the driver does not rest meanwhile. */
+    public void expectStream() {
+        idle.expectWork();
     }
 
     /** What clients connect to. */

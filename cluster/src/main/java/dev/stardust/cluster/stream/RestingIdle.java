@@ -21,10 +21,15 @@ final class RestingIdle implements IdleStrategy {
 
     private static final int ALERT_NAPS = 200;
 
+    /** A stream is opened within so long after it was announced. */
+    private static final long EXPECTED_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
     private final IdleStrategy napping;
     private final Runnable afterCommands;
     private int naps;
     private int alert;
+    private volatile Thread resting;
+    private volatile long expectsUntilNs = System.nanoTime();
 
     /**
      * Waits.
@@ -35,6 +40,12 @@ final class RestingIdle implements IdleStrategy {
     RestingIdle(long longestNapMs, Runnable afterCommands) {
         this.afterCommands = afterCommands;
         napping = StreamIdle.napping(longestNapMs);
+    }
+
+    /** Commands are about to come, each of which would wait for a nap. For any thread. */
+    void expectWork() {
+        expectsUntilNs = System.nanoTime() + EXPECTED_NS;
+        LockSupport.unpark(resting);
     }
 
     @Override
@@ -55,9 +66,12 @@ final class RestingIdle implements IdleStrategy {
 
     @Override
     public void idle() {
+        resting = Thread.currentThread();
         if (alert > 0) {
             alert--;
             LockSupport.parkNanos(StreamIdle.ALERT_NAP_NS);
+        } else if (System.nanoTime() - expectsUntilNs < 0) {
+            LockSupport.parkNanos(2 * StreamIdle.ALERT_NAP_NS);
         } else if (naps < NAPS) {
             naps++;
             napping.idle();

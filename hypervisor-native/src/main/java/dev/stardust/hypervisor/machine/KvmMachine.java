@@ -144,6 +144,14 @@ public final class KvmMachine implements LocalMachine {
     }
 
     @Override
+    public void beginAs(int fd) {
+        life.operate("give a file as its memory to", () -> {
+            life.requireNew();
+            hardware.memory().beginAs(fd);
+        });
+    }
+
+    @Override
     public void restoreState(MachineState state) {
         life.operate("restore the state of", () -> {
             life.requireNew();

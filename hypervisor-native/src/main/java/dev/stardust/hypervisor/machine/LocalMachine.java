@@ -22,6 +22,15 @@ public interface LocalMachine extends Machine {
         return memory();
     }
 
+    /**
+     * The RAM of a machine that has not run and is no clone {@linkplain GuestMemory#beginAs begins as} that file.
+     *
+     * @throws MachineException if it cannot, as where another process maps it
+     */
+    default void beginAs(int fd) {
+        throw new MachineException("the memory of machine " + name() + " cannot begin as a file");
+    }
+
     /** These pages of {@link #memoryToFill} have been written. */
     default void filled(long firstPage, long count) {}
 

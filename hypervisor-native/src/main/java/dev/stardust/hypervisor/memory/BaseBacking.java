@@ -20,6 +20,7 @@ final class BaseBacking implements Backing {
     private final MappedMemory mapping;
     private final long ramAt;
     private final long sizeBytes;
+    private final DirtyBitmap begun;
 
     /** Pages that are anonymous memory now. */
     private final DirtyBitmap replaced;
@@ -31,8 +32,10 @@ final class BaseBacking implements Backing {
      * Makes one.
      *
      * @param ramAt where RAM begins in the mapping, in bytes
+     * @param begun pages of the file that count as touched
      */
-    BaseBacking(MappedMemory mapping, long ramAt, long sizeBytes) {
+    BaseBacking(MappedMemory mapping, long ramAt, long sizeBytes, DirtyBitmap begun) {
+        this.begun = begun;
         this.mapping = mapping;
         this.ramAt = ramAt;
         this.sizeBytes = sizeBytes;
@@ -68,6 +71,7 @@ final class BaseBacking implements Backing {
     public void addTouched(DirtyBitmap into) {
         TouchedPages.ofPrivateMapping(mapping.address() + ramAt, sizeBytes, into);
         replaced.orInto(into);
+        begun.orInto(into);
     }
 
     @Override

@@ -28,10 +28,13 @@ public final class GuestMemory implements AutoCloseable {
     /** What the kernel calls the file that RAM is in. */
     static final String FILE_NAME = "stardust-guest";
 
+    /** {@code whence} of lseek(2). */
+    private static final int SEEK_END = 2;
+
     private final MappedMemory mapping;
     private final long address;
     private final DirtyBitmap deviceDirty;
-    private final Backing backing;
+    private volatile Backing backing;
 
     /** Replaced as a whole when it changes; none once closed. */
     private volatile MemoryRegion[] regions;
@@ -83,7 +86,8 @@ public final class GuestMemory implements AutoCloseable {
         int fd = Libc.open(base.toString(), OpenFlags.READ_ONLY);
         try {
             MappedMemory mapping = mapped(fd, sizeBytes, MappedMemory::overlayCopyOnWrite);
-            return new GuestMemory(mapping, layout, new BaseBacking(mapping, GUARD_BYTES, sizeBytes));
+            return new GuestMemory(
+                    mapping, layout, new BaseBacking(mapping, GUARD_BYTES, sizeBytes, DirtyBitmap.forBytes(sizeBytes)));
         } finally {
             Libc.C.close(fd);
         }
@@ -126,6 +130,28 @@ public final class GuestMemory implements AutoCloseable {
             mapping.close();
             throw e;
         }
+    }
+
+    /**
+     * RAM of its own that nobody has used or shares becomes what a file has, without a copy, and keeps what is written to itself. For
+     * {@link #addTouched} it still started as zeros.
+     *
+     * @param fd stays the caller's; the file must not change afterwards
+     * @throws IllegalArgumentException if it has another size
+     */
+    public void beginAs(int fd) {
+        long sizeBytes = sizeBytes();
+        long found = Libc.check(Libc.C.lseek(fd, 0, SEEK_END), "finding the size of a guest's memory");
+        if (found != sizeBytes || backing.file() < 0) {
+            throw new IllegalArgumentException(
+                    "RAM of " + sizeBytes + " bytes, or a clone's, cannot begin as a file of " + found);
+        }
+        DirtyBitmap data = DirtyBitmap.forBytes(sizeBytes);
+        TouchedPages.ofFile(fd, sizeBytes, data);
+        mapping.overlayCopyOnWrite(GUARD_BYTES, sizeBytes, fd);
+        Backing before = backing;
+        backing = new BaseBacking(mapping, GUARD_BYTES, sizeBytes, data);
+        before.close();
     }
 
     /** Its base is not all there yet; that is closed with this. */

@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.memory;
 
 /**
- * Hashes pages in batches. It must resist collisions, since a page with a known hash is not compared byte by byte: BLAKE3.
+ * Hashes pages in batches. It must resist collisions, since a page with a known hash is not compared byte by byte.
  */
 @FunctionalInterface
 public interface PageHasher {

@@ -63,7 +63,10 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
     }
 
     private static boolean isGuest(String name) {
-        return name.startsWith(GUEST) || name.endsWith(BASE) || name.endsWith(BASE + ".arriving");
+        return name.startsWith(GUEST)
+                || name.endsWith(BASE)
+                || name.endsWith(BASE + ".arriving")
+                || name.endsWith(BASE + " (deleted)");
     }
 
     /** A mapping's line is {@code begin-end rights offset device inode name}; lines about it follow, {@code Pss: 4 kB} among them. */

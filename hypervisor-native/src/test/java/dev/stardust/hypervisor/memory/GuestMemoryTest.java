@@ -6,9 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.OpenFlags;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.LongStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.LongRange;
@@ -43,6 +48,38 @@ class GuestMemoryTest {
             memory.write(9 * 4096, new UnsafeBuffer(new byte[4]), 1, 3);
             assertEquals("2+2 5+2 9+1 ", runs(memory.deviceDirty()));
         }
+    }
+
+    @Test
+    void memoryThatBeginsAsAFileHasItsBytesAsItsOwnAndLeavesItAlone(@TempDir Path folder) throws IOException {
+        Path file = folder.resolve("left");
+        try (RandomAccessFile left = new RandomAccessFile(file.toFile(), "rw")) {
+            left.setLength(16 * MIB);
+            left.seek(4 * MIB);
+            left.write(7);
+        }
+        byte[] before = Files.readAllBytes(file);
+        int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
+        try (GuestMemory memory = GuestMemory.create(16 * MIB);
+                GuestMemory other = GuestMemory.create(8 * MIB)) {
+            assertThrows(IllegalArgumentException.class, () -> other.beginAs(fd));
+            memory.beginAs(fd);
+            assertThrows(IllegalArgumentException.class, () -> memory.beginAs(fd));
+            memory.putU8(12 * MIB, 9);
+            DirtyBitmap touched = DirtyBitmap.forBytes(16 * MIB);
+            memory.addTouched(touched);
+            assertEquals(
+                    List.of(false, true, true),
+                    LongStream.of(0, 4, 12)
+                            .mapToObj(mib -> touched.get(mib * 256))
+                            .toList());
+            assertEquals(7, memory.getU8(4 * MIB));
+            assertEquals(MIB, memory.discard(4 * MIB, MIB));
+            assertEquals(0, memory.getU8(4 * MIB));
+        } finally {
+            Libc.C.close(fd);
+        }
+        assertArrayEquals(before, Files.readAllBytes(file));
     }
 
     @Test

@@ -41,8 +41,10 @@ final class HostCopies {
     final VmHost vmHost;
     final Workers workers;
     final ActorRef<HostActor.Command> host;
+    final OfferedIndexes indexes = new OfferedIndexes();
     boolean seals;
     BooleanSupplier takesOver = () -> false;
+    Runnable streamComes = () -> {};
     Optional<MovingVolumes> volumes = Optional.empty();
     Optional<PageOffers> offers = Optional.empty();
 

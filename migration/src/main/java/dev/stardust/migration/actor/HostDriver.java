@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -55,6 +56,12 @@ public final class HostDriver implements WorkerDriver {
         return this;
     }
 
+    /** Has that run whenever a worker is about to open a stream; said before it is used. */
+    public HostDriver announcing(Runnable stream) {
+        copies.streamComes = stream;
+        return this;
+    }
+
     /** Whether pages cross sealed; said before it is used. */
     public HostDriver sealing(boolean on) {
         copies.seals = on;
@@ -72,9 +79,23 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
+    public CompletionStage<byte[]> indexPiece(String id, long offset) {
+        return target.indexPiece(id, offset);
+    }
+
+    @Override
+    public CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource from) {
+        return caught(() -> source.startSend(command, from));
+    }
+
+    @Override
     public CompletionStage<WorkerResult> run(WorkerCommand command) {
+        return caught(() -> begin(command));
+    }
+
+    private static CompletionStage<WorkerResult> caught(Supplier<CompletionStage<WorkerResult>> work) {
         try {
-            return begin(command);
+            return work.get();
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -88,7 +109,7 @@ public final class HostDriver implements WorkerDriver {
             return withdraw(c.attempt());
         }
         if (command instanceof WorkerCommand.StartSend c) {
-            return source.startSend(c);
+            return source.startSend(c, IndexSource.NONE);
         }
         if (command instanceof WorkerCommand.Round c) {
             return source.sendRound(c);

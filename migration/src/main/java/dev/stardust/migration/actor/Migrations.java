@@ -41,8 +41,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.Scheduler;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
@@ -56,6 +58,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     public static final String NAME = "migrations";
 
     private static final Duration LOOK_EVERY = Duration.ofSeconds(3);
+    private static final Duration PIECE_WITHIN = Duration.ofSeconds(5);
 
     /** What it can be told. */
     public interface Command {}
@@ -85,6 +88,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     /** How far is it? */
     public record GetProgress(String attempt, ActorRef<MigrationProgress> replyTo) implements Command, ClusterMessage {}
+
+    /** Asks the target of a migration as an {@link IndexSource}; only one whose session has named that index. */
+    public record GetIndex(String id, long offset, ActorRef<IndexPiece> replyTo) implements Command, ClusterMessage {}
+
+    /** What answers {@link GetIndex}. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record IndexPiece(byte[] bytes) implements ClusterMessage {}
 
     /** From here on only this node itself. A worker said that the guest of an outgoing machine stands still. */
     public record GuestPaused(String vm) implements Command {}
@@ -178,6 +188,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 .onMessage(Offered.class, this::onOffered)
                 .onMessage(Cancel.class, this::onCancel)
                 .onMessage(GetProgress.class, this::onGetProgress)
+                .onMessage(GetIndex.class, this::onGetIndex)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
                 .onMessage(MachineLost.class, this::onMachineLost)
@@ -232,6 +243,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     private Behavior<Command> onGetProgress(GetProgress m) {
         m.replyTo().tell(book.read(m.attempt()));
+        return this;
+    }
+
+    private Behavior<Command> onGetIndex(GetIndex m) {
+        worker.indexPiece(m.id(), m.offset()).thenAccept(bytes -> m.replyTo().tell(new IndexPiece(bytes)));
         return this;
     }
 
@@ -412,12 +428,9 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private void command(Run run, WorkerCommand command) {
-        CompletionStage<WorkerResult> done = worker.run(command);
-        if (command instanceof WorkerCommand.StartSend start && run.mibPerSecond > 0) {
-            int mibPerSecond = run.mibPerSecond;
-            done = done.thenCompose(
-                    result -> worker.pace(start.attempt(), mibPerSecond).thenApply(paced -> result));
-        }
+        CompletionStage<WorkerResult> done = command instanceof WorkerCommand.StartSend start
+                ? startSend(start, run.mibPerSecond)
+                : worker.run(command);
         done.whenComplete((result, failure) -> {
             if (failure != null) {
                 later(run, new Event.WorkerFailed(command, Causes.text(failure)));
@@ -428,6 +441,19 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         if (command instanceof WorkerCommand.DiscardSource) {
             book.runsAgain(run.attempt);
         }
+    }
+
+    private CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend start, int mibPerSecond) {
+        ActorRef<Command> target = peers.apply(start.attempt().target());
+        Scheduler timer = getContext().getSystem().scheduler();
+        CompletionStage<WorkerResult> started =
+                worker.startSend(start, (id, offset) -> AskPattern.<Command, IndexPiece>ask(
+                                target, told -> new GetIndex(id, offset, told), PIECE_WITHIN, timer)
+                        .thenApply(IndexPiece::bytes));
+        return mibPerSecond == 0
+                ? started
+                : started.thenCompose(
+                        result -> worker.pace(start.attempt(), mibPerSecond).thenApply(paced -> result));
     }
 
     private void report(Run run, Effect.Report report) {

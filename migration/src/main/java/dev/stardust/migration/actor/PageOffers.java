@@ -2,11 +2,11 @@ package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.migration.actor.OfferedIndexes.Index;
 import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.LeftMemories;
@@ -26,57 +26,62 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A host's part in sparing migrations the pages that their target has. The target puts an index of them into the ring and names that beside
- * its session; the source hands it to its worker. Whatever goes wrong here, pages are sent. Its files lie in the worker's own
+ * A host's part in sparing migrations the pages that their target has. The target makes an index of them and names that beside
+ * its session; the source reads it and hands it to its worker. Whatever goes wrong here, pages are sent. Its files lie in the worker's own
  * folder, out of reach of the VM's QEMU, which could else ask for other VMs' pages.
  */
 public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor blocking) {
     private static final Logger LOG = LoggerFactory.getLogger(PageOffers.class);
     private static final Duration QUICK = Duration.ofSeconds(15);
 
-    /** A ring that lacks a host keeps who puts something into it waiting. */
+    /** To send the pages may be quicker than to wait longer. */
     private static final long PATIENCE_S = 10;
 
-    /** In the JSON of a session, beside its fields. */
-    private static final String FIELD = "knownPages";
+    /** In the JSON of a session, beside its fields: an {@link Index}, and what {@link MigrationOps.Known} takes besides. */
+    private static final String INDEX = "pageIndex";
 
-    private static final Offer NONE = new Offer(null, List.of(), null);
+    private static final String IN_PLACE = "pagesInPlace";
+    /** What an older target names instead: an index of BLAKE3 in the ring. */
+    private static final String IN_RING = "knownPages";
+
+    private static final Offer NONE = new Offer(null, List.of(), null, false);
 
     /**
-     * Files of the target, and the manifest of their index.
+     * Files of the target, and their index.
      *
      * @param folder has the links among the files
      */
-    record Offer(Path folder, List<Path> files, String index) {}
+    record Offer(Path folder, List<Path> files, Index index, boolean inPlace) {}
 
-    /** Target: finds the files that are likely to help a VM which is on its way in. That takes longer than to make its machine. */
-    CompletionStage<Offer> gather(ResolvedSpec vm) {
+    /** Target: finds the files that are likely to help a VM which is on its way in. That may take longer than to make its machine. */
+    CompletionStage<Offer> gather(ResolvedSpec vm, OfferedIndexes indexes) {
         Path folder = left.desk(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
                 .completeOnTimeout(null, PATIENCE_S, TimeUnit.SECONDS)
-                .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder)));
+                .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder, indexes)));
     }
 
     /** Target: has a stream opened that may name pages of these files, and gives its session with their index. */
     CompletionStage<String> receive(
-            Offer offer, RemoteMachine machine, Function<List<String>, CompletionStage<String>> open) {
+            Offer offer, RemoteMachine machine, BiFunction<List<String>, Boolean, CompletionStage<String>> open) {
         if (offer.index() == null) {
-            return open.apply(List.of());
+            return open.apply(List.of(), false);
         }
         Path folder = folder(machine);
         return patiently(machine.name(), folder, List.<String>of(), () -> moved(offer, folder))
-                .thenCompose(files -> open.apply(files)
+                .thenCompose(files -> open.apply(files, offer.inPlace())
                         .thenApply(session -> files.isEmpty()
                                 ? session
                                 : Json.read(session, ObjectNode.class)
-                                        .put(FIELD, offer.index())
+                                        .put(IN_PLACE, offer.inPlace())
+                                        .set(INDEX, Json.tree(offer.index()))
                                         .toString()))
                 .whenCompleteAsync((session, failure) -> delete(folder), blocking);
     }
@@ -100,39 +105,69 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         return machine.workerFolder().resolve("known-" + UUID.randomUUID());
     }
 
-    private Offer offer(ResolvedSpec vm, Path folder) throws IOException {
+    private Offer offer(ResolvedSpec vm, Path folder, OfferedIndexes indexes) throws IOException {
         List<Path> files = left.like(vm, Files.createDirectories(folder));
-        Path index = folder.resolve("index");
-        if (files.isEmpty() || KnownPages.write(files, Blake3::hashPages, index) == 0) {
+        Index index = files.isEmpty() ? null : indexes.of(vm.name(), files);
+        if (index == null || index.bytes() == 0) {
             delete(folder);
             return NONE;
         }
-        return new Offer(folder, files, ring.get().keep(index).hex());
+        return new Offer(folder, files, index, left.giveAsRam(vm, files));
     }
 
-    /** Source: tells a worker that has begun to send what the session says of the target's pages. */
-    CompletionStage<?> send(RemoteMachine machine, String session) {
-        String root = Json.read(session, JsonNode.class).path(FIELD).asText();
-        if (root.isEmpty()) {
-            return CompletableFuture.completedStage(null);
+    /** Source: keeps the memory of a VM that has left, and makes its index afterwards, so that its way back need not wait for that. */
+    CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine, OfferedIndexes indexes) {
+        return left.keep(vm, machine)
+                .thenRun(() -> blocking.execute(() -> {
+                    try {
+                        Path copy = left.file(vm);
+                        if (Files.exists(copy)) {
+                            indexes.of(vm.name(), List.of(copy));
+                        }
+                    } catch (IOException e) {
+                        LOG.info("what VM {} has left is hashed when it comes back: {}", vm.name(), e.toString());
+                    }
+                }));
+    }
+
+    /** Source: reads what the session says of the target's pages, and tells it to a worker once that has started to send. */
+    CompletionStage<?> send(RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
+        JsonNode told = Json.read(session, JsonNode.class);
+        if (!told.has(INDEX) && !told.has(IN_RING)) {
+            return started;
         }
         Path folder = folder(machine);
-        return patiently(machine.name(), folder, null, () -> fetch(ChunkId.ofHex(root), folder))
-                .thenCompose(index -> index == null
+        return patiently(
+                        machine.name(),
+                        folder,
+                        null,
+                        () -> fetch(told, target, Files.createDirectory(folder).resolve("index")))
+                .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
-                        : machine.request(MigrationOps.SEND_KNOWN, new MigrationOps.Known(index.toString()), QUICK)
-                                .exceptionally(ofOlderWorker -> null))
+                        : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(ofOlderWorker -> {
+                            LOG.info(
+                                    "VM {} is sent whatever its target has of it: {}",
+                                    machine.name(),
+                                    Causes.text(ofOlderWorker));
+                            return null;
+                        })))
                 .whenCompleteAsync((done, failure) -> delete(folder), blocking);
     }
 
-    private Path fetch(ChunkId root, Path folder) throws IOException {
+    private MigrationOps.Known fetch(JsonNode session, IndexSource target, Path index) throws IOException {
+        if (session.has(INDEX)) {
+            Index told = Json.read(session.get(INDEX).toString(), Index.class);
+            OfferedIndexes.read(target, told, index);
+            return new MigrationOps.Known(
+                    index.toString(), told.key(), session.path(IN_PLACE).asBoolean());
+        }
+        ChunkId root = ChunkId.ofHex(session.path(IN_RING).asText());
         RingTier chunks = ring.get();
         if (ManifestStore.read(root, chunks).sizeBytes() > KnownPages.MOST_BYTES) {
             throw new IOException("the target's index is too long");
         }
-        Path index = Files.createDirectory(folder).resolve("index");
         chunks.copy(root, index);
-        return index;
+        return new MigrationOps.Known(index.toString());
     }
 
     private interface Work<T> {

@@ -60,9 +60,10 @@ final class SourceDriver {
                 });
     }
 
-    CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command) {
+    CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {
         Attempt attempt = command.attempt();
         RemoteMachine machine = machineAt(attempt.vm(), attempt.epoch());
+        copies.streamComes.run();
         CompletionStage<?> able = !copies.seals
                 ? CompletableFuture.completedStage(null)
                 : machine.request(MigrationOps.SEALS, Map.of(), HostCopies.QUICK)
@@ -71,15 +72,16 @@ final class SourceDriver {
                                     "its worker cannot encrypt: if an older Stardust started the VM, restart that once",
                                     failure);
                         });
-        return able.thenCompose(known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
+        CompletionStage<?> started = able.thenCompose(
+                        known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
                 .thenCompose(begun -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
                 .thenCompose(tagged -> machine.request(
                         MigrationOps.SEND_START,
                         new MigrationOps.SendStart(copies.aeronFolder.toString(), command.session()),
-                        HostCopies.QUICK))
-                .thenCompose(started -> copies.offers
-                        .map(pages -> pages.send(machine, command.session()))
-                        .orElseGet(() -> CompletableFuture.completedStage(null)))
+                        HostCopies.QUICK));
+        return copies.offers
+                .<CompletionStage<?>>map(pages -> pages.send(machine, command.session(), target, started))
+                .orElse(started)
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
@@ -154,7 +156,7 @@ final class SourceDriver {
         return copies.lookup(attempt.vm())
                 .thenCompose(record -> copies.offers.isEmpty() || machine.isEmpty() || record.isEmpty()
                         ? CompletableFuture.completedStage(null)
-                        : copies.offers.get().left().keep(record.get().spec(), machine.get()));
+                        : copies.offers.get().keep(record.get().spec(), machine.get(), copies.indexes));
     }
 
     CompletionStage<WorkerResult> sendRound(WorkerCommand.Round command) {

@@ -41,6 +41,11 @@ final class TargetDriver {
         return prepared.whenComplete((done, failure) -> preparing.remove(command.attempt(), prepared));
     }
 
+    CompletionStage<byte[]> indexPiece(String id, long offset) {
+        // Not by the threads that block, which may all be waiting for such pieces of the other host.
+        return CompletableFuture.supplyAsync(() -> copies.indexes.piece(id, offset));
+    }
+
     CompletionStage<WorkerResult> hold(Attempt attempt) {
         return copies.machine(attempt)
                 .request(MigrationOps.RECEIVE_HOLD, Map.of(), HostCopies.LONG)
@@ -63,18 +68,18 @@ final class TargetDriver {
                     }
                     return copies.offers
                             .map(pages -> receiveSparing(pages, record, command))
-                            .orElseGet(() ->
-                                    incoming(record, command).thenCompose(machine -> receive(machine, List.of())));
+                            .orElseGet(() -> incoming(record, command)
+                                    .thenCompose(machine -> receive(machine, List.of(), false)));
                 })
                 .thenApply(WorkerResult.Session::new);
     }
 
     private CompletionStage<String> receiveSparing(
             PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
-        CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec());
+        CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec(), copies.indexes);
         return incoming(record, command)
-                .thenCompose(machine ->
-                        gathered.thenCompose(offer -> pages.receive(offer, machine, known -> receive(machine, known))))
+                .thenCompose(machine -> gathered.thenCompose(
+                        offer -> pages.receive(offer, machine, (known, inPlace) -> receive(machine, known, inPlace))))
                 .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
     }
 
@@ -87,11 +92,12 @@ final class TargetDriver {
                 .thenCompose(machine -> copies.takeIn(record, machine).thenApply(in -> machine));
     }
 
-    private CompletionStage<String> receive(RemoteMachine machine, List<String> known) {
+    private CompletionStage<String> receive(RemoteMachine machine, List<String> known, boolean inPlace) {
+        copies.streamComes.run();
         return machine.request(
                         MigrationOps.RECEIVE_START,
                         new MigrationOps.ReceiveStart(
-                                copies.aeronFolder.toString(), copies.endpoint, copies.seals, known),
+                                copies.aeronFolder.toString(), copies.endpoint, copies.seals, known, inPlace),
                         HostCopies.QUICK)
                 .thenApply(reply -> Json.read(reply.path("session").asText(), ObjectNode.class)
                         .put(MigrationOps.TAKES_OVER, copies.takesOver.getAsBoolean())

@@ -24,4 +24,14 @@ public interface WorkerDriver {
     default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
         return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
     }
+
+    /** As {@link #run} of that command, and pages that the target has are not sent. */
+    default CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {
+        return run(command);
+    }
+
+    /** What this host answers as an {@link IndexSource}. */
+    default CompletionStage<byte[]> indexPiece(String id, long offset) {
+        return IndexSource.NONE.piece(id, offset);
+    }
 }

@@ -14,6 +14,7 @@ public final class Convergence {
     private static final List<Integer> STEPS = List.of(50, 75, 90, 97);
 
     private static final int LONGEST_HOLD_MS = 100;
+    private static final int UNFELT_SHARE = 4;
 
     private final MigrationLimits limits;
 
@@ -50,7 +51,9 @@ public final class Convergence {
     public Decision decide(List<RoundStats> rounds) {
         long estimateMs = estimateMs(rounds);
         if (estimateMs <= limits.downtimeGoalMs()) {
-            return new Decision(Step.FINAL, estimateMs, "the rest fits the downtime goal");
+            return shrinksStill(rounds, estimateMs)
+                    ? new Decision(Step.CONTINUE, estimateMs, "")
+                    : new Decision(Step.FINAL, estimateMs, "the rest fits the downtime goal");
         }
         int steps = steps(rounds);
         String spent = null;
@@ -76,6 +79,16 @@ public final class Convergence {
                         + " and the guest would stand still for about " + estimateMs
                         + " ms, more than the limit of " + limits.downtimeLimitMs()
                         + " ms; raise --max-downtime, or --downtime-limit-ms of the node it is on, or lower the guest's write rate");
+    }
+
+    /** One more round is short by now, and likely takes more than half off a pause that is still felt. */
+    private boolean shrinksStill(List<RoundStats> rounds, long estimateMs) {
+        int made = rounds.size();
+        return made > 1
+                && made < limits.maxRounds()
+                && estimateMs > limits.downtimeGoalMs() / UNFELT_SHARE
+                && 2 * rounds.get(made - 1).dirtyPages() < rounds.get(made - 2).dirtyPages()
+                && steps(rounds) == 0;
     }
 
     /** How often these rounds have called for a slower guest. */

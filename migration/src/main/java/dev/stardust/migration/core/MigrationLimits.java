@@ -14,7 +14,7 @@ package dev.stardust.migration.core;
  * @param totalTimeoutMs how long all may take until the commit
  * @param maxRounds most rounds while the guest runs
  * @param stalledRounds rounds in a row without progress after which no more are made
- * @param downtimeGoalMs the guest is paused as soon as the rest is estimated to take no longer than this
+ * @param downtimeGoalMs the guest is paused as soon as the rest is estimated to take no longer than this, unless rounds still halve that
  * @param downtimeLimitMs when rounds are used up, the guest is paused if the rest takes no longer than this, else the
  *     migration gives up
  */

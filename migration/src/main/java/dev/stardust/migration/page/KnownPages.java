@@ -14,6 +14,7 @@ import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.agrona.BufferUtil;
 import org.agrona.UnsafeApi;
 
@@ -41,16 +42,23 @@ public final class KnownPages implements AutoCloseable {
     private static final int WAYS = 16;
 
     private final MappedMemory index;
+    private final int entries;
 
-    /** Entries by hash, each plus one. */
+    /** Entries by hash, each plus one; filled when the first is looked for, which may be never. */
     private final MappedMemory places;
 
     private final int mask;
+    private boolean placed;
 
     private KnownPages(MappedMemory index, int entries) {
         this.index = index;
+        this.entries = entries;
         mask = 4 * Integer.highestOneBit(entries) - 1;
         places = MappedMemory.anonymous((mask + 1L) * Integer.BYTES);
+    }
+
+    private void placeAll() {
+        placed = true;
         for (int entry = 0; entry < entries; entry++) {
             long place = place(at(entry));
             if (place != 0) {
@@ -90,7 +98,7 @@ public final class KnownPages implements AutoCloseable {
             return 0;
         }
         ByteBuffer hashes = BufferUtil.allocateDirectAligned(BATCH * PageHasher.HASH_BYTES, Long.BYTES);
-        ByteBuffer entry = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer entries = ByteBuffer.allocate(BATCH * ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         DirtyBitmap data = DirtyBitmap.forBytes(bytes);
         int written = 0;
         int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
@@ -111,11 +119,14 @@ public final class KnownPages implements AutoCloseable {
                 }
                 hasher.hash(batch.address(), count, BufferUtil.address(hashes));
                 for (int i = 0; i < count; i++) {
-                    hashes.get(i * PageHasher.HASH_BYTES, entry.array(), 0, HASH_BYTES);
-                    out.write(entry.putInt(HASH_BYTES, number)
-                            .putInt(HASH_BYTES + Integer.BYTES, (int) page + i)
-                            .array());
+                    long hash = BufferUtil.address(hashes) + (long) i * PageHasher.HASH_BYTES;
+                    entries.putLong(UnsafeApi.getLong(hash))
+                            .putLong(UnsafeApi.getLong(hash + Long.BYTES))
+                            .putInt(number)
+                            .putInt((int) page + i);
                 }
+                out.write(entries.array(), 0, entries.position());
+                entries.clear();
                 written += count;
                 page = data.nextSet(page + count);
             }
@@ -127,6 +138,9 @@ public final class KnownPages implements AutoCloseable {
 
     /** The entry for the hash at that address, or -1. */
     int find(long hash) {
+        if (!placed) {
+            placeAll();
+        }
         long place = place(hash);
         int entry = place == 0 ? -1 : UnsafeApi.getInt(place) - 1;
         return entry >= 0 && file(entry) >= 1 && file(entry) <= MOST_FILES ? entry : -1;
@@ -138,6 +152,34 @@ public final class KnownPages implements AutoCloseable {
 
     int page(int entry) {
         return UnsafeApi.getInt(at(entry) + HASH_BYTES + Integer.BYTES);
+    }
+
+    int entries() {
+        return entries;
+    }
+
+    /** The pages that it names, if it is of one file of no more than so many. */
+    Optional<DirtyBitmap> ofOneFile(int pages) {
+        DirtyBitmap named = new DirtyBitmap(pages);
+        for (int entry = 0, count; entry < entries; entry += count) {
+            count = run(entry);
+            if (file(entry) != 1 || page(entry) < 0 || (long) page(entry) + count > pages) {
+                return Optional.empty();
+            }
+            named.setRange(page(entry), count);
+        }
+        return Optional.of(named);
+    }
+
+    /** How many entries from that one on name pages of its file that follow each other. */
+    private int run(int first) {
+        int count = 1;
+        while (first + count < entries
+                && file(first + count) == file(first)
+                && page(first + count) == page(first) + count) {
+            count++;
+        }
+        return count;
     }
 
     /** The address of the place that has this hash or is free for it; 0 if there is neither. */
@@ -155,7 +197,8 @@ public final class KnownPages implements AutoCloseable {
         return 0;
     }
 
-    private long at(int entry) {
+    /** The address of an entry, which begins with its hash. */
+    long at(int entry) {
         return index.address() + (long) entry * ENTRY_BYTES;
     }
 

@@ -9,16 +9,9 @@ final class LinePacking {
 
     private LinePacking() {}
 
-    /** A bit for each line of a page that is not zero, the lowest for the first. */
-    static long mask(long page) {
-        long mask = 0;
-        for (int i = 0; i < LINE; i++) {
-            long line = page + (long) i * LINE;
-            if (UnsafeApi.getLong(line) != 0 || Pages.line(line) != 0) {
-                mask |= 1L << i;
-            }
-        }
-        return mask;
+    /** Copies a page; gives a bit for each of its lines that is not zero, the lowest for the first. */
+    static long copy(long page, long to) {
+        return Pages.library().page_copy(page, to);
     }
 
     /** The length that a page with this mask has when packed. */

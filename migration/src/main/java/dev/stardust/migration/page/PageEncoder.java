@@ -32,6 +32,9 @@ public final class PageEncoder implements AutoCloseable {
     /** A frame goes once it names so many pages, however short it is: the target copies them while the next are hashed. */
     private static final int NAMED_PER_FRAME = 512;
 
+    private static final int MOST_GONE_SHARE = 16;
+    private static final int UNLOOKED_SHARE = 256;
+
     /** Frames shorter than this are always possible. */
     public static final int MIN_FRAME_BYTES = HEADER_LENGTH + ENTRIES_PER_FRAME * ENTRY_LENGTH + 2 * Pages.SIZE;
 
@@ -43,7 +46,6 @@ public final class PageEncoder implements AutoCloseable {
 
     private final PageRange memory;
     private final PageRange base;
-    private final PageHasher hasher;
     private final PageCompression compression;
     private final FrameSink sink;
     private final TargetPages target;
@@ -58,12 +60,15 @@ public final class PageEncoder implements AutoCloseable {
     private final long hashesAddress;
     private final int[] stagedNumbers;
 
-    /** Of the pages in {@code staging}, as {@link LinePacking#mask} gives them. */
+    /** Of the pages in {@code staging}, as {@link LinePacking#copy} gives them. */
     private final long[] masks;
 
     private final ZstdCompressCtx zstd;
 
+    private PageHasher hasher;
     private KnownPages known;
+    /** So many more pages are sent without a look into {@link #known}, whose first takes longer than they do. */
+    private int unlooked;
 
     /** Pages in {@code staging} that have their entry. */
     private int decided;
@@ -155,6 +160,45 @@ public final class PageEncoder implements AutoCloseable {
         known = pages;
     }
 
+    /** The same of an index that was made by another hasher, which takes the place of this one's. */
+    public void targetKnows(KnownPages pages, PageHasher theirs) {
+        known = pages;
+        hasher = theirs;
+    }
+
+    /**
+     * Takes it that the target's memory begins as the one file of an index, if that pays: its pages cost nothing where they still are.
+     * Before anything is encoded, and never with a base; the target must hear of it before the first frame.
+     *
+     * @param theirs has made the index, and takes the place of this one's hasher
+     * @param touched pages that may be other than zero; those of the file are added
+     * @return whether it does
+     */
+    public boolean targetBeginsAs(KnownPages file, PageHasher theirs, DirtyBitmap touched) {
+        // The index of a larger memory may be cut short.
+        DirtyBitmap held = base != null || sequence > 0 || memory.pages() > KnownPages.MOST
+                ? null
+                : file.ofOneFile(memory.pages()).orElse(null);
+        if (held == null) {
+            return false;
+        }
+        // What the guest does not have any more would be cleared, and take memory on both hosts.
+        touched.orInto(held);
+        long gone = held.cardinality() - touched.cardinality();
+        if (gone > file.entries() / MOST_GONE_SHARE) {
+            return false;
+        }
+        held.orInto(touched);
+        scanned -= gone; // They were counted as untouched.
+        zero -= gone;
+        targetKnows(file, theirs);
+        unlooked = file.entries() / UNLOOKED_SHARE;
+        for (int entry = 0; entry < file.entries(); entry++) {
+            target.setHeld(file.page(entry), file.at(entry));
+        }
+        return true;
+    }
+
     /** Counts pages that are as both sides' memory started: nothing is to be told of them. */
     public void untouched(long pages) {
         scanned += pages;
@@ -168,8 +212,7 @@ public final class PageEncoder implements AutoCloseable {
     private void page(int number) {
         scanned++;
         long copy = stagingAddress + (long) staged * Pages.SIZE;
-        Pages.copy(memory.page(number), copy);
-        long mask = LinePacking.mask(copy);
+        long mask = LinePacking.copy(memory.page(number), copy);
         if (mask == 0) {
             zero++;
             if (!target.isZero(number)) {
@@ -205,8 +248,7 @@ public final class PageEncoder implements AutoCloseable {
         }
         decide();
         long copy = stagingAddress + (long) staged * Pages.SIZE;
-        Pages.copy(address, copy);
-        masks[staged++] = LinePacking.mask(copy);
+        masks[staged++] = LinePacking.copy(address, copy);
         decided++;
         blocks++;
         entry(KIND_BLOCK, disk, (int) block, 0);
@@ -283,7 +325,7 @@ public final class PageEncoder implements AutoCloseable {
                 entry(KIND_SAME_AS, 0, number, source);
                 continue;
             }
-            int there = known == null ? -1 : known.find(hash);
+            int there = findKnown(hash);
             if (there >= 0) {
                 same++;
                 entry(KIND_SAME_AS, known.file(there), number, known.page(there));
@@ -303,6 +345,14 @@ public final class PageEncoder implements AutoCloseable {
         if (decided > slots / 2 || named >= NAMED_PER_FRAME || entriesRunOut()) {
             flush();
         }
+    }
+
+    private int findKnown(long hash) {
+        if (unlooked > 0) {
+            unlooked--;
+            return -1;
+        }
+        return known == null ? -1 : known.find(hash);
     }
 
     /** Entries of pages that need no bytes may overtake those of staged pages: the target's state is kept in order. */

@@ -1,12 +1,35 @@
 package dev.stardust.migration.page;
 
+import dev.stardust.hypervisor.libc.PackedLibrary;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import org.agrona.UnsafeApi;
 
 /** Work on single 4 KiB pages at native addresses that the caller has checked. */
 final class Pages {
     static final int SIZE = 4096;
 
+    private static volatile PageLibrary library;
+
     private Pages() {}
+
+    /** Not loaded with the class: that would fail for good on a disk that is full for a while. */
+    static PageLibrary library() {
+        PageLibrary loaded = library;
+        return loaded != null ? loaded : load();
+    }
+
+    private static synchronized PageLibrary load() {
+        try {
+            if (library == null) {
+                library = PackedLibrary.load(
+                        PageLibrary.class, "libpages.so", loaded -> loaded.pages_condense(0, 0, 0, 0));
+            }
+            return library;
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot unpack libpages.so into the temp folder", e);
+        }
+    }
 
     static void copy(long from, long to) {
         UnsafeApi.copyMemory(from, to, SIZE);

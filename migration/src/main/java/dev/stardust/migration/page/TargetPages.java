@@ -88,12 +88,17 @@ final class TargetPages implements AutoCloseable {
         return -1;
     }
 
-    void setHash(int number, long hash) {
+    /** As {@link #setHash}, but quicker: {@link #find} does not find it. */
+    void setHeld(int number, long hash) {
         setState(number, HASHED);
+        UnsafeApi.putLong(hashOf(number), UnsafeApi.getLong(hash));
+        UnsafeApi.putLong(hashOf(number) + 8, UnsafeApi.getLong(hash + 8));
+    }
+
+    void setHash(int number, long hash) {
+        setHeld(number, hash);
         long high = UnsafeApi.getLong(hash);
         long low = UnsafeApi.getLong(hash + 8);
-        UnsafeApi.putLong(hashOf(number), high);
-        UnsafeApi.putLong(hashOf(number) + 8, low);
         int set = ((int) low & mask) * WAYS;
         for (int i = set; i < set + WAYS; i++) {
             int other = known(i);

@@ -3,6 +3,8 @@ package dev.stardust.migration.worker;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.stream.FrameHandler;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.migration.page.PageApplier;
 import dev.stardust.migration.page.PageFrameException;
@@ -34,6 +36,9 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final List<Sync> files = new ArrayList<>();
     private final ThreadPoolExecutor syncer;
     private boolean handedOver;
+    /** What the memory may begin as, until a page has come; else -1. */
+    private int leftCopy = -1;
+
     private CompletableFuture<Void> syncing = CompletableFuture.completedFuture(null);
 
     @FunctionalInterface
@@ -41,7 +46,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         void run() throws IOException;
     }
 
-    IncomingGuest(HostedMachine vm, LocalMachine machine, List<String> known) throws IOException {
+    IncomingGuest(HostedMachine vm, LocalMachine machine, MigrationOps.ReceiveStart asked) throws IOException {
         this.machine = machine;
         volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);
         long[] diskBlocks = new long[volumes.length];
@@ -60,8 +65,13 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
             applier.writesTo(machine.memory().file());
             applier.tells(machine::filled);
-            for (String file : known) {
+            for (String file : asked.known()) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
+            }
+            if (asked.inPlace() && !asked.known().isEmpty()) {
+                int fd = Libc.open(asked.known().get(0), OpenFlags.READ_ONLY);
+                resources.add(() -> Libc.C.close(fd));
+                leftCopy = fd;
             }
         } catch (IOException | RuntimeException e) {
             resources.close();
@@ -84,6 +94,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                 case StreamKind.LOG -> log(buffer, offset, length);
                 case StreamKind.LOG_RESET -> log.reset();
                 case StreamKind.HAND_OVER -> handedOver = true;
+                case StreamKind.AS_LEFT -> beginAsLeft();
                 default -> throw new PageFrameException("a frame of unknown kind " + kind);
             }
         } catch (IOException e) {
@@ -92,7 +103,17 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         return true;
     }
 
+    private void beginAsLeft() {
+        if (leftCopy < 0) {
+            throw new PageFrameException("its memory is to begin as a copy that is not offered, or not any more");
+        }
+        machine.beginAs(leftCopy);
+        leftCopy = -1;
+        applier.writesTo(-1);
+    }
+
     private void pages(DirectBuffer buffer, int offset, int length) {
+        leftCopy = -1;
         int rounds = applier.rounds();
         applier.apply(buffer, offset, length);
         if (applier.rounds() > rounds && !applier.isComplete()) {

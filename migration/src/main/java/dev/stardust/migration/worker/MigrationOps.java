@@ -6,11 +6,11 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.migration.core.Slowing;
+import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.WorkerOp;
-import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -114,10 +114,17 @@ public final class MigrationOps {
      * @param aeronFolder folder of this host's media driver
      * @param endpoint {@code HOST:PORT}, UDP, of this host, which the source sends to
      * @param known the files of the {@link KnownPages} that the source is told of, in order
+     * @param inPlace whether the source may have the machine's memory begin as the first of them
      */
-    public record ReceiveStart(String aeronFolder, String endpoint, boolean sealed, List<String> known) {
+    public record ReceiveStart(
+            String aeronFolder, String endpoint, boolean sealed, List<String> known, boolean inPlace) {
         public ReceiveStart {
             known = known == null ? List.of() : List.copyOf(known);
+        }
+
+        /** One whose known pages are copied. */
+        public ReceiveStart(String aeronFolder, String endpoint, boolean sealed, List<String> known) {
+            this(aeronFolder, endpoint, sealed, known, false);
         }
 
         /** For a source that is told of no pages. */
@@ -130,8 +137,20 @@ public final class MigrationOps {
         }
     }
 
-    /** What {@link #SEND_KNOWN} takes: the path of an index of {@link KnownPages}. */
-    public record Known(String index) {}
+    /**
+     * What {@link #SEND_KNOWN} takes.
+     *
+     * @param index the path of an index of {@link KnownPages}
+     * @param key of the {@link KeyedHasher} that made it; null, and unknown to older workers, for one of BLAKE3
+     * @param inPlace whether the target's memory can begin as its one file, which the index is all of; null as the key is
+     */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record Known(String index, String key, Boolean inPlace) {
+        /** One of BLAKE3. */
+        public Known(String index) {
+            this(index, null, null);
+        }
+    }
 
     /** What {@link #SEND_PACE} takes. */
     public record Pace(int mibPerSecond) {}
@@ -177,8 +196,11 @@ public final class MigrationOps {
                 (args, vm, events) ->
                         with(vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
                 SEND_KNOWN,
-                (args, vm, events) -> with(vm, m -> m.sender()
-                        .know(Path.of(given(fromTree(args, Known.class).index())))),
+                (args, vm, events) -> {
+                    Known known = fromTree(args, Known.class);
+                    given(known.index());
+                    return with(vm, m -> m.sender().know(known));
+                },
                 SEND_FINAL,
                 (args, vm, events) ->
                         with(vm, m -> m.sender().finish(() -> events.emit(PAUSED_EVENT, new Paused(vm.name())))),

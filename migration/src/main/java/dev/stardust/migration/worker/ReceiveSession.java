@@ -103,7 +103,7 @@ final class ReceiveSession {
     /** Only pages that a process maps are counted as the VM's. */
     private void mapPages() {
         GuestMemory memory = machine.memory();
-        if (memory.file() < 0 || stopped) {
+        if (vm.spec().base() != null || stopped) {
             return;
         }
         DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
@@ -115,7 +115,7 @@ final class ReceiveSession {
 
     private void hold(SessionParts resources) {
         try {
-            IncomingGuest guest = resources.add(new IncomingGuest(vm, machine, asked.known()));
+            IncomingGuest guest = resources.add(new IncomingGuest(vm, machine, asked));
             StreamTransport transport = resources
                     .add(transports.lease(Path.of(asked.aeronFolder()), asked.endpoint()))
                     .transport();

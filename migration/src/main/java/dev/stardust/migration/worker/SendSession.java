@@ -7,9 +7,11 @@ import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Slowing;
+import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.page.PageCompression;
 import dev.stardust.migration.page.PageEncoder;
@@ -71,6 +73,7 @@ final class SendSession {
 
     // Guarded by this.
     private CompletableFuture<Void> started;
+    private CompletableFuture<Void> informed;
     private CompletableFuture<RoundStats> lastRound;
     private CompletableFuture<RoundStats> finalRound;
     private CompletableFuture<Handover> ended;
@@ -132,15 +135,26 @@ final class SendSession {
         });
     }
 
-    synchronized CompletableFuture<Void> know(Path index) {
-        return submit("reading what the target of VM " + vm.name() + " has", () -> {
+    synchronized CompletableFuture<Void> know(MigrationOps.Known told) {
+        if (informed != null) {
+            return informed;
+        }
+        boolean inPlace = Boolean.TRUE.equals(told.inPlace()) && rounds == 0;
+        informed = submit("reading what the target of VM " + vm.name() + " has", () -> {
             try {
-                encoder.targetKnows(resources.add(KnownPages.open(index)));
+                KnownPages known = resources.add(KnownPages.open(Path.of(told.index())));
+                PageHasher hasher = told.key() == null ? Blake3::hashPages : new KeyedHasher(told.key());
+                if (inPlace && encoder.targetBeginsAs(known, hasher, pending)) {
+                    out.beginAsLeft();
+                } else {
+                    encoder.targetKnows(known, hasher);
+                }
             } catch (IOException e) {
                 LOG.info("VM {} is sent whatever its target has of it: {}", vm.name(), e.getMessage());
             }
             return null;
         });
+        return informed;
     }
 
     /** The last round; {@code paused} is run as soon as the guest is. */
@@ -210,11 +224,10 @@ final class SendSession {
         if (stopped) {
             out.cancel();
         }
-        out.awaitTarget();
         PageRange memory = PageRange.of(machine.memory());
         BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
         encoder = resources.add(
-                new PageEncoder(memory, base.range(), Blake3::hashPages, PageCompression.LINES, FRAME_BYTES, out));
+                new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
         pending = new DirtyBitmap(memory.pages());
         resources.add(machine::stopDirtyLog);
@@ -222,6 +235,7 @@ final class SendSession {
         machine.memory().addTouched(pending);
         encoder.untouched(pending.pages() - pending.cardinality());
         disks = resources.add(new SourceDisks(vm.disks()));
+        out.awaitTarget();
     }
 
     private RoundStats sendRound(int number, Slowing slowing) throws IOException {

@@ -17,6 +17,8 @@ final class StreamKind {
 
     /** The target may run the guest as soon as it has all of it: nothing follows. */
     static final byte HAND_OVER = 3;
+    /** The target's memory begins as the copy that the VM has left there; before all pages. */
+    static final byte AS_LEFT = 4;
 
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;

@@ -102,6 +102,12 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
     }
 
+    /** Has the target's memory begin as the copy that its session has offered for that. */
+    void beginAsLeft() {
+        kind = StreamKind.AS_LEFT;
+        send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
+    }
+
     /** Lets the target run the guest once the last round has ended. */
     void handOver() {
         kind = StreamKind.HAND_OVER;

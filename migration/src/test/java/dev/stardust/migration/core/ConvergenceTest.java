@@ -22,6 +22,15 @@ final class ConvergenceTest {
     }
 
     @Test
+    void goesOnBelowTheGoalWhileRoundsHalveAPauseThatIsStillFelt() {
+        assertEquals(Step.CONTINUE, decide(10, 9_000, 2_000).step());
+        assertEquals(Step.FINAL, decide(10, 9_000, 2_000, 1_000).step());
+        assertEquals(Step.FINAL, decide(10, 9_000, 500).step());
+        assertEquals(
+                Step.FINAL, decide(10, 9_000, 8_000, 7_000, 6_000, 5_000, 2_000).step(), "the last round");
+    }
+
+    @Test
     void measuresNothingFromRoundsOfAFewPages() {
         List<RoundStats> rounds = new ArrayList<>(List.of(round(1, 1_000, 10_000, 900)));
         rounds.add(round(2, 3, 50_000, 900));

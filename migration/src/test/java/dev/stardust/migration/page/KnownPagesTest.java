@@ -2,6 +2,7 @@ package dev.stardust.migration.page;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -100,5 +101,58 @@ final class KnownPagesTest {
             Files.write(index, new byte[length]);
             assertThrows(IOException.class, () -> KnownPages.open(index));
         }
+    }
+
+    /** Sends a memory of which so many first pages are touched to a target that has the older one; null if that cannot begin as it. */
+    private RoundCounts sendBack(TestPages older, int touchedPages) throws IOException {
+        KeyedHasher hasher = KeyedHasher.random();
+        Path index = folder.resolve("index");
+        KnownPages.write(List.of(Files.write(folder.resolve("left"), older.all())), hasher, index);
+        DirtyBitmap touched = new DirtyBitmap(PAGES);
+        touched.setRange(0, touchedPages);
+        try (KnownPages known = KnownPages.open(index);
+                PageApplier applier = new PageApplier(target.range, null, new long[0], (disk, block, address) -> {});
+                PageEncoder encoder = new PageEncoder(
+                        source.range,
+                        null,
+                        KeyedHasher.random(),
+                        PageCompression.LINES,
+                        PageEncoder.MAX_FRAME_BYTES,
+                        applier::apply)) {
+            encoder.untouched(PAGES - touchedPages);
+            if (!encoder.targetBeginsAs(known, hasher, touched)) {
+                assertEquals(touchedPages, touched.cardinality());
+                return null;
+            }
+            target.buffer.putBytes(0, older.all());
+            applier.knows(older.range);
+            encoder.pages(touched);
+            return encoder.endRound(1, true);
+        }
+    }
+
+    @Test
+    void aTargetThatBeginsAsTheOlderCopyIsToldWhatHasChangedOrMovedOrIsGone() throws IOException {
+        TestPages older = randomPages(PAGES);
+        source.buffer.putBytes(0, older.all(), 0, 290 * Pages.SIZE);
+        source.buffer.putBytes(0, randomPages(20).all());
+        source.put(30, new byte[Pages.SIZE]);
+        source.put(40, older.page(3));
+        RoundCounts counts = sendBack(older, 290);
+        assertEquals(
+                List.of(300L, 20L, 11L, 1L, 268L),
+                List.of(
+                        counts.scannedPages(),
+                        counts.sentPages(),
+                        counts.zeroPages(),
+                        counts.samePages(),
+                        counts.unchangedPages()));
+        assertArrayEquals(source.all(), target.all());
+    }
+
+    @Test
+    void noTargetBeginsAsACopyOfWhichMuchIsGoneOrThatIsLongerThanTheMemory() throws IOException {
+        assertNull(sendBack(randomPages(PAGES), 200));
+        assertNull(sendBack(randomPages(PAGES + 1), PAGES));
     }
 }

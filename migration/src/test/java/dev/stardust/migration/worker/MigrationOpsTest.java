@@ -18,6 +18,7 @@ import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.worker.TestHost.Guest;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -287,10 +288,21 @@ class MigrationOpsTest {
     }
 
     @Test
+    void anIndexIsToldInWordsThatWorkersRead() {
+        MigrationOps.Known older = new MigrationOps.Known("index");
+        assertEquals("{\"index\":\"index\"}", WorkerCodec.toTree(older).toString());
+        for (MigrationOps.Known told : List.of(
+                older, new MigrationOps.Known("index", "key", false), new MigrationOps.Known("index", "key", true))) {
+            assertEquals(told, WorkerCodec.fromTree(WorkerCodec.toTree(told), MigrationOps.Known.class));
+        }
+    }
+
+    @Test
     void aSenderThatSendsNonsenseIsRefused() throws Exception {
         byte[][] nonsense = {
             {},
             {9},
+            {StreamKind.AS_LEFT},
             {StreamKind.PAGES},
             {StreamKind.PAGES, 1, 2, 3},
             {StreamKind.LOG, 0, 0},

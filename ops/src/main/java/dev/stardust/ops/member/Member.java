@@ -136,6 +136,7 @@ public final class Member implements AutoCloseable {
     private final CompletableFuture<Void> left = new CompletableFuture<>();
     private LeaseKeeper lease;
     private ChunkStore store;
+    private AeronDriver aeron;
     private ChunkNode chunks;
     private MachineEvents machineEvents;
     private Workers workers;
@@ -203,9 +204,9 @@ public final class Member implements AutoCloseable {
         Path probes = Files.createDirectories(data.resolve("run").resolve("kvm"));
         CompletableFuture<Hypervisors> found = CompletableFuture.supplyAsync(() -> findHypervisors(probes), blocking);
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
-        AeronDriver driver = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
+        aeron = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
         StreamTransport transport = opening(
-                        StreamTransport.connect(driver.folder(), self.host() + ":" + self.aeronPort()))
+                        StreamTransport.connect(aeron.folder(), self.host() + ":" + self.aeronPort()))
                 .reserving()
                 .sealing(tlsStage().dialsTls());
         store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
@@ -559,6 +560,7 @@ public final class Member implements AutoCloseable {
                 .sealing(tlsStage().dialsTls())
                 .takingOver(() -> catalog.now().hosts().values().stream()
                         .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
+                .announcing(aeron::expectStream)
                 .sparing(new PageOffers(leftMemories, chunks::tier, blocking))
                 .taking(new MovingVolumes(identity.hostId(), catalog, vmHost));
         return Migrations.create(

@@ -71,6 +71,8 @@ final class NodeWireTypes {
                 .register("migration.cancel", 1, Migrations.Cancel.class)
                 .register("migration.get-progress", 1, Migrations.GetProgress.class)
                 .register("migration.progress", 1, MigrationProgress.class)
+                .register("migration.get-index", 1, Migrations.GetIndex.class)
+                .register("migration.index-piece", 1, Migrations.IndexPiece.class)
                 .register("migration.peer", 1, PeerWire.class);
     }
 }

@@ -11,39 +11,49 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The memory that VMs had when they moved away, in {@code moved/VM.LIFE.SORT}: most of it need not be sent when they come back, nor what VMs of the
- * same sort have of it. Nothing is known of these files but what their bytes say, so they are never synced. For any thread.
+ * same sort have of it. Nothing is known of these files but what their bytes say, so nobody waits for their syncs. For any thread.
  */
 public final class LeftMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
-    private static final Duration LIFE = Duration.ofDays(1);
+    /** How long one is kept. */
+    public static final Duration LIFE = Duration.ofDays(1);
 
     private static final long LOOK_EVERY_MS = 60_000;
+    /** The syncs with which its migration ends would wait for that of a copy. */
+    private static final long SYNC_AFTER_MS = 500;
+
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
     /** A migration is not over before its copy is written. */
@@ -60,6 +70,9 @@ public final class LeftMemories implements AutoCloseable {
     /** The sort of a VM whose memory is for no other, and that gets none of another's. */
     private static final String ALONE = "alone";
 
+    /** Of the link to a VM's own copy; it ends as the files do that count as guests' memory. */
+    private static final String OWN = "own.mem";
+
     private final Path folder;
     private final Path records;
 
@@ -67,6 +80,11 @@ public final class LeftMemories implements AutoCloseable {
     private final Catalog catalog;
     private final LocalVmHost host;
     private final Map<String, CompletableFuture<?>> borrowing = new ConcurrentHashMap<>();
+    /** Copies that this process has put on stable storage, with when they were written. */
+    private final Map<Path, FileTime> synced = new ConcurrentHashMap<>();
+    /** Copies that the workers of other VMs have had, and may write to. */
+    private final Set<Path> lent = new HashSet<>();
+
     private final ScheduledExecutorService tidier = Daemons.one("left-memories");
 
     /** Those of the host with that data folder. */
@@ -96,7 +114,7 @@ public final class LeftMemories implements AutoCloseable {
         return Blake3.hash(system.getBytes(StandardCharsets.UTF_8)).hex();
     }
 
-    /** Their memory stays off the disk, and its hashes, by which a password could be guessed, out of the ring. */
+    /** Their memory stays off the disk, and its hashes, by which a password could be guessed, are not kept. */
     private static boolean hasSecrets(ResolvedSpec vm) {
         return vm.workload() != null && !vm.workload().secrets().isEmpty();
     }
@@ -172,12 +190,19 @@ public final class LeftMemories implements AutoCloseable {
                 || Files.size(written) != (long) vm.memoryMib() << 20) {
             throw new IOException("its worker wrote something else");
         }
+        // Ext4 writes a file out at once that takes the place of another, and syncs of others would wait for that.
+        Files.deleteIfExists(file(vm));
         Path kept = Files.move(written, file(vm), StandardCopyOption.ATOMIC_MOVE);
+        lent.remove(kept);
         tidy();
+        if (canMap(vm)) {
+            var unused = tidier.schedule(() -> sync(kept), SYNC_AFTER_MS, TimeUnit.MILLISECONDS);
+        }
         return kept;
     }
 
-    private Path file(ResolvedSpec vm) {
+    /** Where that of a VM is, if one is kept. */
+    public Path file(ResolvedSpec vm) {
         return folder.resolve(life(vm.name()) + sort(vm));
     }
 
@@ -194,10 +219,11 @@ public final class LeftMemories implements AutoCloseable {
     public synchronized List<Path> like(ResolvedSpec vm, Path links) throws IOException {
         Path own = file(vm);
         if (Files.exists(own)) {
-            return List.of(Files.createLink(links.resolve("own"), own));
+            return List.of(Files.createLink(links.resolve(OWN), own));
         }
         List<Path> found = new ArrayList<>();
         for (Path other : ofSort(sort(vm))) {
+            lent.add(other);
             found.add(Files.createLink(links.resolve("other-" + found.size()), other));
         }
         if (vm.memory() == null && vm.linux() != null) {
@@ -212,6 +238,41 @@ public final class LeftMemories implements AutoCloseable {
                     .ifPresent(found::add);
         }
         return found;
+    }
+
+    /**
+     * Whether files that {@link #like} gave are the VM's own copy, and its machine may map that as its RAM. If so the copy is kept no more:
+     * no other VM's worker is to get at it. Blocks.
+     */
+    public synchronized boolean giveAsRam(ResolvedSpec vm, List<Path> files) throws IOException {
+        Path own = file(vm);
+        boolean gives = canMap(vm)
+                && files.size() == 1
+                && files.get(0).endsWith(OWN)
+                && !lent.contains(own)
+                && Files.getLastModifiedTime(files.get(0)).equals(synced.get(own))
+                && Files.size(files.get(0)) == (long) vm.memoryMib() << 20;
+        if (gives) {
+            Files.deleteIfExists(own);
+        }
+        return gives;
+    }
+
+    private static boolean canMap(ResolvedSpec vm) {
+        return vm.hypervisor() == Hypervisor.KVM
+                && vm.memory() == null
+                && vm.extras().folders().isEmpty();
+    }
+
+    /** Pages that never reached the disk would be lost to a guest that maps them. */
+    private void sync(Path copy) {
+        try (FileChannel file = FileChannel.open(copy)) {
+            FileTime written = Files.getLastModifiedTime(copy);
+            file.force(true);
+            synced.put(copy, written);
+        } catch (IOException e) {
+            LOG.debug("{} is not synced: {}", copy, e.toString());
+        }
     }
 
     /** A new name for a folder of links, beside the VM's record: no worker reaches it, and it goes with the VM. */
@@ -229,6 +290,8 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Deletes those that are old, have no room, or are of VMs that were removed. */
     synchronized void tidy() throws IOException {
+        synced.keySet().removeIf(Files::notExists);
+        lent.removeIf(Files::notExists);
         long room = room();
         for (Path file : newestFirst()) {
             String name = file.getFileName().toString();

@@ -3,16 +3,14 @@ package dev.stardust.vm.worker;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.PackedLibrary;
 import dev.stardust.hypervisor.memory.Arrival;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import jnr.ffi.LibraryLoader;
 
 /** In a worker: the RAM of a machine of KVM whose base is still being filled, served by {@code src/memory/arrive.c}. */
 public final class ArrivingRam implements Arrival {
@@ -37,24 +35,19 @@ public final class ArrivingRam implements Arrival {
 
     /** @param once whether this process is to be unable to do the like from now on */
     ArrivingRam(GuestMemory memory, Path base, Path folder, boolean once) throws IOException {
-        Path file = Files.createTempDirectory("stardust-arrive-").resolve(LIBRARY);
-        try (InputStream in = ArrivingRam.class.getResourceAsStream(LIBRARY)) {
-            Files.copy(in, file);
-            library = LibraryLoader.create(Library.class).load(file.toString());
-            arrival = library.arrival_begin(
-                    memory.address(),
-                    memory.sizeBytes(),
-                    text(base),
-                    text(ArrivingFile.here(base)),
-                    text(ArrivingFile.wanted(folder)),
-                    once ? 1 : 0);
-            if (arrival == 0) {
-                throw new IOException("cannot run before all memory is here (" + Errno.text(Libc.errno())
-                        + "): start the node with --lazy-from-mib off");
-            }
-        } finally {
-            Files.deleteIfExists(file);
-            Files.delete(file.getParent());
+        library = PackedLibrary.load(
+                Library.class,
+                LIBRARY,
+                loaded -> arrival = loaded.arrival_begin(
+                        memory.address(),
+                        memory.sizeBytes(),
+                        text(base),
+                        text(ArrivingFile.here(base)),
+                        text(ArrivingFile.wanted(folder)),
+                        once ? 1 : 0));
+        if (arrival == 0) {
+            throw new IOException("cannot run before all memory is here (" + Errno.text(Libc.errno())
+                    + "): start the node with --lazy-from-mib off");
         }
     }
 

@@ -1,0 +1,38 @@
+package dev.stardust.hypervisor.libc;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+import jnr.ffi.LibraryLoader;
+
+/** A native library that comes in a jar. */
+public final class PackedLibrary {
+    private PackedLibrary() {}
+
+    /**
+     * Unpacks it into a private temp folder, loads it and removes the file again.
+     *
+     * @param resource as {@code functions} finds it
+     * @param firstCall jnr-ffi maps a library only then
+     */
+    public static <T> T load(Class<T> functions, String resource, Consumer<T> firstCall) throws IOException {
+        Path folder = Files.createTempDirectory("stardust-library-");
+        Path file = folder.resolve(Path.of(resource).getFileName());
+        try (InputStream in = functions.getResourceAsStream(resource)) {
+            Files.copy(in, file);
+            T library = LibraryLoader.create(functions).load(file.toString());
+            firstCall.accept(library);
+            return library;
+        } catch (UnsatisfiedLinkError e) {
+            UnsatisfiedLinkError better = new UnsatisfiedLinkError("cannot load " + file + ": " + e.getMessage()
+                    + "; if that folder is mounted noexec, set -Djava.io.tmpdir to one that is not");
+            better.initCause(e);
+            throw better;
+        } finally {
+            Files.deleteIfExists(file);
+            Files.deleteIfExists(folder);
+        }
+    }
+}

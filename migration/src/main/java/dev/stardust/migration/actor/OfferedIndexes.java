@@ -1,0 +1,173 @@
+package dev.stardust.migration.actor;
+
+import dev.stardust.migration.page.KeyedHasher;
+import dev.stardust.migration.page.KnownPages;
+import dev.stardust.vm.actor.LeftMemories;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.agrona.CloseHelper;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The indexes of known pages that this host has for VMs which may come to it, the latest of each. They lie in files without names, so none
+ * outlives the node, nor a power cut that damages what it tells of. For any thread.
+ */
+final class OfferedIndexes {
+    /** Fits a message between actors. */
+    static final int PIECE_BYTES = 192 << 10;
+
+    private static final Logger LOG = LoggerFactory.getLogger(OfferedIndexes.class);
+    /** So many pieces are on their way at once, ahead of what else the two hosts tell each other. */
+    private static final int AT_ONCE = 6;
+
+    private static final int MOST = 128;
+    private static final long MOST_BYTES = 128 << 20;
+
+    /** The oldest first. */
+    private final Map<String, Made> byVm = new LinkedHashMap<>();
+
+    /**
+     * An index as a source is told of it.
+     *
+     * @param id what it is asked for by
+     * @param key of its {@link KeyedHasher}
+     */
+    record Index(String id, long bytes, String key) {}
+
+    private record Made(Index index, List<Version> of, FileChannel content) {}
+
+    private record Version(Object file, long bytes, FileTime changed) {}
+
+    /** That of these files as they are now, which is made unless it is the VM's latest. Blocks. */
+    Index of(String vm, List<Path> files) throws IOException {
+        List<Version> versions = versions(files);
+        synchronized (this) {
+            Made before = byVm.get(vm);
+            if (before != null && before.of().equals(versions)) {
+                return before.index();
+            }
+        }
+        Path file = Files.createTempFile("stardust-pages-", ".index");
+        try {
+            KeyedHasher hasher = KeyedHasher.random();
+            KnownPages.write(files, hasher, file);
+            if (!versions(files).equals(versions)) {
+                throw new IOException("what is kept of VM " + vm + " has changed meanwhile");
+            }
+            Index index = new Index(UUID.randomUUID().toString(), Files.size(file), hasher.key());
+            return enter(vm, new Made(index, versions, FileChannel.open(file)));
+        } finally {
+            Files.deleteIfExists(file);
+        }
+    }
+
+    private static List<Version> versions(List<Path> files) throws IOException {
+        List<Version> versions = new ArrayList<>();
+        for (Path file : files) {
+            BasicFileAttributes now = Files.readAttributes(file, BasicFileAttributes.class);
+            versions.add(new Version(now.fileKey(), now.size(), now.lastModifiedTime()));
+        }
+        return versions;
+    }
+
+    /** Of two that were made at once the first stays, since a source may have been told of it. */
+    private synchronized Index enter(String vm, Made made) {
+        Made before = byVm.get(vm);
+        if (before != null && before.of().equals(made.of())) {
+            CloseHelper.quietClose(made.content());
+            return before.index();
+        }
+        remove(vm, before);
+        byVm.put(vm, made);
+        while (byVm.size() > MOST
+                || byVm.values().stream()
+                                .mapToLong(kept -> kept.index().bytes())
+                                .sum()
+                        > MOST_BYTES) {
+            String oldest = byVm.keySet().iterator().next();
+            remove(oldest, byVm.get(oldest));
+        }
+        CompletableFuture.delayedExecutor(LeftMemories.LIFE.toSeconds(), TimeUnit.SECONDS)
+                .execute(() -> remove(vm, made));
+        return made.index();
+    }
+
+    private synchronized void remove(String vm, Made made) {
+        if (made != null && byVm.remove(vm, made)) {
+            CloseHelper.quietClose(made.content());
+        }
+    }
+
+    private synchronized Optional<Made> find(String id) {
+        return byVm.values().stream()
+                .filter(made -> made.index().id().equals(id))
+                .findFirst();
+    }
+
+    /** Empty behind the end, and of one that is gone. Blocks. */
+    byte[] piece(String id, long offset) {
+        Made made = find(id).orElse(null);
+        if (made == null || offset < 0 || offset > made.index().bytes()) {
+            return new byte[0];
+        }
+        ByteBuffer piece =
+                ByteBuffer.allocate((int) Math.min(PIECE_BYTES, made.index().bytes() - offset));
+        try {
+            while (piece.hasRemaining()) {
+                if (made.content().read(piece, offset + piece.position()) < 0) {
+                    throw new EOFException("it has become shorter");
+                }
+            }
+            return piece.array();
+        } catch (IOException e) {
+            LOG.info("an index of known pages cannot be read: {}", e.toString());
+            return new byte[0];
+        }
+    }
+
+    /**
+     * The source's side: writes the index that another host has into a new file. Blocks.
+     *
+     * @throws IOException unless all of it comes
+     */
+    static void read(IndexSource target, Index index, Path file) throws IOException {
+        long bytes = index.bytes();
+        if (bytes > KnownPages.MOST_BYTES) {
+            throw new IOException("the target's index is too long");
+        }
+        Queue<CompletionStage<byte[]>> coming = new ArrayDeque<>();
+        long asked = 0;
+        try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.CREATE_NEW)) {
+            for (long at = 0; at < bytes; at += PIECE_BYTES) {
+                for (; coming.size() < AT_ONCE && asked < bytes; asked += PIECE_BYTES) {
+                    coming.add(target.piece(index.id(), asked));
+                }
+                byte[] piece = coming.remove().toCompletableFuture().join();
+                if (piece.length != Math.min(PIECE_BYTES, bytes - at)) {
+                    throw new IOException("the target's index has not come whole");
+                }
+                out.write(piece);
+            }
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package dev.stardust.migration.actor;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.stardust.migration.actor.OfferedIndexes.Index;
+import dev.stardust.migration.page.KeyedHasher;
+import dev.stardust.migration.page.KnownPages;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class OfferedIndexesTest {
+    /** Their index has two pieces. */
+    private static final int PAGES = 9_000;
+
+    @TempDir
+    Path folder;
+
+    private final OfferedIndexes indexes = new OfferedIndexes();
+    private final IndexSource target = (id, offset) -> CompletableFuture.completedStage(indexes.piece(id, offset));
+    private List<Path> files;
+
+    @BeforeEach
+    void leave() throws IOException {
+        byte[] memory = new byte[PAGES * 4096];
+        new Random(1).nextBytes(memory);
+        files = List.of(Files.write(folder.resolve("left"), memory));
+    }
+
+    private byte[] read(IndexSource from, Index index) throws IOException {
+        Path file = Files.createTempDirectory(folder, "read").resolve("index");
+        OfferedIndexes.read(from, index, file);
+        return Files.readAllBytes(file);
+    }
+
+    @Test
+    void anIndexIsMadeOnceUntilItsFileChangesAndComesWhole() throws IOException {
+        Index first = indexes.of("web", files);
+        assertEquals(first, indexes.of("web", files));
+        Path expected = folder.resolve("expected");
+        assertEquals(PAGES, KnownPages.write(files, new KeyedHasher(first.key()), expected));
+        assertArrayEquals(Files.readAllBytes(expected), read(target, first));
+
+        Files.setLastModifiedTime(files.get(0), FileTime.fromMillis(1));
+        assertNotEquals(first.key(), indexes.of("web", files).key());
+        assertThrows(IOException.class, () -> read(target, first));
+    }
+
+    @Test
+    void aPartOfAnIndexIsNoneAndWhatIsAskedAmissIsEmpty() throws IOException {
+        Index index = indexes.of("web", files);
+        assertThrows(
+                IOException.class,
+                () -> read((id, offset) -> (offset == 0 ? target : IndexSource.NONE).piece(id, offset), index));
+        assertThrows(IOException.class, () -> read(target, new Index(index.id(), Long.MAX_VALUE, index.key())));
+        for (long offset : new long[] {-1, index.bytes(), Long.MAX_VALUE}) {
+            assertEquals(0, indexes.piece(index.id(), offset).length);
+        }
+        assertEquals(0, indexes.piece(null, 0).length);
+    }
+}
