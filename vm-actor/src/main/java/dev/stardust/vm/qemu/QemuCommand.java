@@ -24,6 +24,8 @@ final class QemuCommand {
     static final String SERIAL_SOCKET = "serial.sock";
     static final String DISK_SOCKET = "nbd.sock";
     static final String STATE_SOCKET = "state.sock";
+    /** Another one: QEMU deletes the one that it listened at only after it has told that it has the state. */
+    static final String SAVED_SOCKET = "saved.sock";
 
     /** Where the node reaches the guest's agent. */
     static final String AGENT_SOCKET = "agent.sock";

@@ -17,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 
-/** Takes a machine's state from QEMU's migration stream, and puts one in, over a socket in the machine's folder. */
+/** Takes a machine's state from QEMU's migration stream, and puts one in, over sockets in the machine's folder. */
 final class StateStream implements AutoCloseable {
     private static final long TIMEOUT_MS = 30_000;
     private static final String COMPLETED = "completed";
@@ -30,7 +30,7 @@ final class StateStream implements AutoCloseable {
     private static final long BYTES_PER_S = 1L << 40;
 
     private final Monitor monitor;
-    private final Path socket;
+    private final Path folder;
 
     /** How the migration under way has ended, in QEMU's word. */
     private volatile CompletableFuture<String> end = new CompletableFuture<>();
@@ -40,7 +40,7 @@ final class StateStream implements AutoCloseable {
     /** Of a machine with that folder. */
     StateStream(Monitor monitor, Path folder) {
         this.monitor = monitor;
-        this.socket = folder.resolve(QemuCommand.STATE_SOCKET);
+        this.folder = folder;
     }
 
     /** @param shared whether RAM is in a shared file, and so left out by both ends */
@@ -98,8 +98,8 @@ final class StateStream implements AutoCloseable {
 
     private SocketChannel beginSave() throws IOException {
         end = new CompletableFuture<>();
-        try (Listener listener = new Listener(socket)) {
-            monitor.execute("migrate", uri(), TIMEOUT_MS);
+        try (Listener listener = new Listener(folder.resolve(QemuCommand.SAVED_SOCKET))) {
+            monitor.execute("migrate", uri(QemuCommand.SAVED_SOCKET), TIMEOUT_MS);
             return listener.accept(TIMEOUT_MS);
         }
     }
@@ -109,8 +109,9 @@ final class StateStream implements AutoCloseable {
         if (incoming != null) {
             return;
         }
+        Path socket = folder.resolve(QemuCommand.STATE_SOCKET);
         Files.deleteIfExists(socket);
-        monitor.execute("migrate-incoming", uri(), TIMEOUT_MS);
+        monitor.execute("migrate-incoming", uri(QemuCommand.STATE_SOCKET), TIMEOUT_MS);
         try {
             incoming = SocketChannel.open(UnixDomainSocketAddress.of(socket));
         } finally {
@@ -130,8 +131,8 @@ final class StateStream implements AutoCloseable {
         awaitEnd();
     }
 
-    private static ObjectNode uri() {
-        return JsonNodeFactory.instance.objectNode().put("uri", "unix:" + QemuCommand.STATE_SOCKET);
+    private static ObjectNode uri(String socket) {
+        return JsonNodeFactory.instance.objectNode().put("uri", "unix:" + socket);
     }
 
     private byte[] readAll(SocketChannel channel) throws IOException {
