@@ -128,9 +128,11 @@ class RaftRegistryTest {
                     "an election is needed",
                     () -> peers.running.get("n2").leaderTerm().isEmpty());
             peers.start(peers.first("n1").existing());
-            until("Ratis has emptied it", () -> vote.toFile().length() == 0);
             peers.stop("n2");
             Files.delete(ballast);
+            // What Ratis makes of it on a full disk, unless another of its files has just given a block back.
+            Files.delete(vote);
+            Files.createFile(vote);
 
             two = peers.start(peers.joining("n2").existing());
             assertTrue(get(two.commit(TestPeers.put("after", "y"))).term() > term + 1);
