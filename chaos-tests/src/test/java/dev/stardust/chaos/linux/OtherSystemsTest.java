@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A node that takes this Linux for another system, and so may call nothing of its C library. */
+@Tag("soak")
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
@@ -31,7 +32,6 @@ class OtherSystemsTest {
     }
 
     @Test
-    @Tag("soak")
     void aBundleOfLinuxRunsOnAStandInForMacosAndComesBack(PortableNodes pair) throws Exception {
         thereAndBack(pair, "macos");
     }

@@ -125,6 +125,7 @@ class PortableBundleTest {
     }
 
     @Test
+    @Tag("soak")
     void memoryThatDoesNotFitIsLeftForABootAndThatIsTold() throws Exception {
         Path file = folder.resolve("unfit.smolmachine");
         Path password = Files.writeString(folder.resolve("password"), "open sesame\n");

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Saved states and quick boots. */
+@Tag("soak")
 @Tag("linux-portable")
 @ExtendWith(PortableNodes.Pair.class)
 class PortableStateTest {
@@ -52,7 +53,6 @@ class PortableStateTest {
             "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
 
     @Test
-    @Tag("soak")
     @Timeout(1800)
     void aBusyStoreStaysRightForLong(PortableNodes pair) throws Exception {
         saveAndGoOn(pair, ROUNDS);
@@ -100,7 +100,6 @@ class PortableStateTest {
     }
 
     @Test
-    @Tag("soak")
     @Timeout(240)
     void whatAQuickBootPutsOffComesLater(PortableNodes pair, @TempDir Path folder) throws Exception {
         Path file = Files.writeString(
@@ -125,7 +124,6 @@ class PortableStateTest {
     }
 
     @Test
-    @Tag("soak")
     @Timeout(240)
     void anImageTakesFurtherDisksAndWordsForItsKernel(PortableNodes pair) throws Exception {
         pair.run(
@@ -142,7 +140,6 @@ class PortableStateTest {
     }
 
     @Test
-    @Tag("soak")
     @Timeout(240)
     void aMultibootKernelFindsItsModules(PortableNodes pair, @TempDir Path folder) throws Exception {
         String kernel = folder.resolve("kernel").toString();
