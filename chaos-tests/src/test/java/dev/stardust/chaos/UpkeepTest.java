@@ -178,6 +178,31 @@ class UpkeepTest {
     }
 
     @Test
+    void aRoundThatLastsTellsHowFarItIs() throws Exception {
+        operator.with(
+                        "deploy",
+                        file(
+                                "slow",
+                                "",
+                                "name: slow, placement: {prefer: {rack: node-1}}, args: fill_mib=16 rate_mibs=0 random_pct=100 seed=11 disk_read=0 hb_ms=100"))
+                .ok();
+        works("slow", "node-1");
+        String job = "/jobs/"
+                + cluster.api()
+                        .post("/vms/slow/migrate", Map.of("to", "node-2", "mibPerSecond", 1))
+                        .path("job")
+                        .asText();
+        LocalCluster.await("its first round is under way", Operator.LIMIT_MS, () -> {
+            JsonNode going = operator.get(job).path("result").path("going");
+            return going.path("round").asInt() == 1
+                    && going.path("percent").asInt() > 0
+                    && going.path("leftMs").asLong() > 0;
+        });
+        operator.out("migrate slow --cancel");
+        operator.out("deployment rm --force slow");
+    }
+
+    @Test
     void theMigrationOfAGuestThatEndsOnTheWayIsCalledOff() throws Exception {
         operator.with(
                         "deploy",

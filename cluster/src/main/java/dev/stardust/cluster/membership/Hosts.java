@@ -13,6 +13,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -83,10 +84,19 @@ public final class Hosts {
 
     private static <M, R> CompletionStage<R> asked(
             ActorSystem<?> asker, ActorRef<M> actor, Duration timeout, Function<ActorRef<R>, M> message) {
+        AtomicBoolean timed = new AtomicBoolean(); // Pekko sets its timer before it has the message made.
         try {
-            return AskPattern.<M, R>ask(actor, message::apply, timeout, asker.scheduler());
-        } catch (IllegalStateException ofEndedTimer) {
-            return CompletableFuture.failedStage(lostTouch()); // The next actor system is not there yet.
+            return AskPattern.<M, R>ask(
+                    actor,
+                    replyTo -> {
+                        timed.set(true);
+                        return message.apply(replyTo);
+                    },
+                    timeout,
+                    asker.scheduler());
+        } catch (IllegalStateException e) {
+            // An actor system that ends has no timers, and the next is not there yet.
+            return CompletableFuture.failedStage(timed.get() ? e : lostTouch());
         }
     }
 

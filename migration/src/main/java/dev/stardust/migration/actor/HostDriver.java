@@ -1,6 +1,7 @@
 package dev.stardust.migration.actor;
 
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.vm.actor.HostActor;
@@ -79,6 +80,11 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
+    public CompletionStage<RoundSoFar> soFar(Attempt attempt) {
+        return caught(() -> source.soFar(attempt));
+    }
+
+    @Override
     public CompletionStage<byte[]> indexPiece(String id, long offset) {
         return target.indexPiece(id, offset);
     }
@@ -93,7 +99,7 @@ public final class HostDriver implements WorkerDriver {
         return caught(() -> begin(command));
     }
 
-    private static CompletionStage<WorkerResult> caught(Supplier<CompletionStage<WorkerResult>> work) {
+    private static <T> CompletionStage<T> caught(Supplier<CompletionStage<T>> work) {
         try {
             return work.get();
         } catch (RuntimeException e) {

@@ -1,6 +1,7 @@
 package dev.stardust.migration.actor;
 
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import java.util.List;
 
@@ -17,6 +18,7 @@ import java.util.List;
  * @param pausedUs how long the guest stood still, as the source's host saw it; 0 while it was not paused
  * @param estimateMs how long it would stand still after the last round
  * @param slowedPercent by how much its guest is slowed, or was in the end
+ * @param going the round after {@code rounds}; null unless it is being sent, and was looked at
  */
 public record MigrationProgress(
         boolean known,
@@ -28,13 +30,29 @@ public record MigrationProgress(
         long totalMs,
         long pausedUs,
         long estimateMs,
-        int slowedPercent)
+        int slowedPercent,
+        RoundSoFar going)
         implements ClusterMessage {
     static final MigrationProgress UNKNOWN =
             new MigrationProgress(false, "", "this host knows nothing of it", "", List.of(), false, 0, 0);
 
     public MigrationProgress {
         rounds = List.copyOf(rounds);
+    }
+
+    /** One between two rounds. */
+    public MigrationProgress(
+            boolean known,
+            String phase,
+            String detail,
+            String outcome,
+            List<RoundStats> rounds,
+            boolean last,
+            long totalMs,
+            long pausedUs,
+            long estimateMs,
+            int slowedPercent) {
+        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, slowedPercent, null);
     }
 
     /** One whose guest is not slowed. */

@@ -21,6 +21,7 @@ import dev.stardust.migration.core.MigrationRouting;
 import dev.stardust.migration.core.MigrationSourceCore;
 import dev.stardust.migration.core.MigrationTargetCore;
 import dev.stardust.migration.core.PeerMessage;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
@@ -59,6 +60,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     private static final Duration LOOK_EVERY = Duration.ofSeconds(3);
     private static final Duration PIECE_WITHIN = Duration.ofSeconds(5);
+    private static final Duration GLANCE_EVERY = Duration.ofSeconds(1);
+    private static final String GLANCE_TIMER = "glance";
 
     /** What it can be told. */
     public interface Command {}
@@ -108,6 +111,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private record Offered(Migrate order, String spec, Throwable failure) implements Command {}
 
     private record Look() implements Command {}
+
+    /** Time to ask a worker how far a round is. */
+    private record Glance(Run run, Attempt attempt) implements Command {}
+
+    private record RoundGoes(Run run, RoundSoFar round) implements Command {}
 
     private record Found(String vm, MachineReport report) implements Command {}
 
@@ -189,6 +197,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 .onMessage(Cancel.class, this::onCancel)
                 .onMessage(GetProgress.class, this::onGetProgress)
                 .onMessage(GetIndex.class, this::onGetIndex)
+                .onMessage(Glance.class, this::onGlance)
+                .onMessage(RoundGoes.class, this::onRoundGoes)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
                 .onMessage(MachineLost.class, this::onMachineLost)
@@ -223,7 +233,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         m.order().replyTo().tell(new Answer(null, ""));
         Terms terms = m.order().terms();
         begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
-        runs.get(attempt.vm()).mibPerSecond = terms.mibPerSecond();
+        Run run = runs.get(attempt.vm());
+        run.mibPerSecond = terms.mibPerSecond();
+        timers.startTimerWithFixedDelay(timerKey(run, GLANCE_TIMER), new Glance(run, attempt), GLANCE_EVERY);
+        timerNames.get(run).add(GLANCE_TIMER);
         return this;
     }
 
@@ -243,6 +256,16 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     private Behavior<Command> onGetProgress(GetProgress m) {
         m.replyTo().tell(book.read(m.attempt()));
+        return this;
+    }
+
+    private Behavior<Command> onGlance(Glance m) {
+        worker.soFar(m.attempt()).thenAccept(round -> me.tell(new RoundGoes(m.run(), round)));
+        return this;
+    }
+
+    private Behavior<Command> onRoundGoes(RoundGoes m) {
+        book.goes(m.run().attempt, m.round());
         return this;
     }
 

@@ -5,24 +5,19 @@ import dev.stardust.migration.page.KnownPages;
 import dev.stardust.vm.actor.LeftMemories;
 import java.io.EOFException;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.agrona.CloseHelper;
 import org.slf4j.Logger;
@@ -37,8 +32,6 @@ final class OfferedIndexes {
     static final int PIECE_BYTES = 192 << 10;
 
     private static final Logger LOG = LoggerFactory.getLogger(OfferedIndexes.class);
-    /** So many pieces are on their way at once, ahead of what else the two hosts tell each other. */
-    private static final int AT_ONCE = 6;
 
     private static final int MOST = 128;
     private static final long MOST_BYTES = 128 << 20;
@@ -142,32 +135,6 @@ final class OfferedIndexes {
         } catch (IOException e) {
             LOG.info("an index of known pages cannot be read: {}", e.toString());
             return new byte[0];
-        }
-    }
-
-    /**
-     * The source's side: writes the index that another host has into a new file. Blocks.
-     *
-     * @throws IOException unless all of it comes
-     */
-    static void read(IndexSource target, Index index, Path file) throws IOException {
-        long bytes = index.bytes();
-        if (bytes > KnownPages.MOST_BYTES) {
-            throw new IOException("the target's index is too long");
-        }
-        Queue<CompletionStage<byte[]>> coming = new ArrayDeque<>();
-        long asked = 0;
-        try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.CREATE_NEW)) {
-            for (long at = 0; at < bytes; at += PIECE_BYTES) {
-                for (; coming.size() < AT_ONCE && asked < bytes; asked += PIECE_BYTES) {
-                    coming.add(target.piece(index.id(), asked));
-                }
-                byte[] piece = coming.remove().toCompletableFuture().join();
-                if (piece.length != Math.min(PIECE_BYTES, bytes - at)) {
-                    throw new IOException("the target's index has not come whole");
-                }
-                out.write(piece);
-            }
         }
     }
 }

@@ -145,10 +145,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
                         : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(ofOlderWorker -> {
-                            LOG.info(
-                                    "VM {} is sent whatever its target has of it: {}",
-                                    machine.name(),
-                                    Causes.text(ofOlderWorker));
+                            sparesNothing(machine.name(), ofOlderWorker);
                             return null;
                         })))
                 .whenCompleteAsync((done, failure) -> delete(folder), blocking);
@@ -157,7 +154,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     private MigrationOps.Known fetch(JsonNode session, IndexSource target, Path index) throws IOException {
         if (session.has(INDEX)) {
             Index told = Json.read(session.get(INDEX).toString(), Index.class);
-            OfferedIndexes.read(target, told, index);
+            IndexCopy.write(target, told, index);
             return new MigrationOps.Known(
                     index.toString(), told.key(), session.path(IN_PLACE).asBoolean());
         }
@@ -185,10 +182,14 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 },
                 blocking);
         return working.copy().orTimeout(PATIENCE_S, TimeUnit.SECONDS).exceptionally(failure -> {
-            LOG.info("VM {} is sent whatever its target has of it: {}", vm, Causes.text(failure));
+            sparesNothing(vm, failure);
             var unused = working.whenCompleteAsync((late, failed) -> delete(folder), blocking);
             return otherwise;
         });
+    }
+
+    private static void sparesNothing(String vm, Throwable why) {
+        LOG.info("VM {} is sent whatever its target has of it: {}", vm, Causes.text(why));
     }
 
     private static void delete(Path folder) {

@@ -3,6 +3,7 @@ package dev.stardust.migration.actor;
 import dev.stardust.migration.core.Convergence;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.MigrationPhase;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -20,6 +21,7 @@ final class ProgressBook {
         private String outcome = "";
         private final List<RoundStats> rounds = new ArrayList<>();
         private boolean last;
+        private RoundSoFar going = RoundSoFar.NONE;
         private long estimateMs;
         private int slowedPercent;
         private long pausedNs;
@@ -51,6 +53,13 @@ final class ProgressBook {
         if (page != null) {
             page.rounds.add(stats);
             page.last = last;
+        }
+    }
+
+    void goes(String attempt, RoundSoFar round) {
+        Page page = pages.get(attempt);
+        if (page != null) {
+            page.going = round;
         }
     }
 
@@ -104,6 +113,7 @@ final class ProgressBook {
                 (endNs - page.startedNs) / 1_000_000,
                 page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000,
                 page.estimateMs,
-                page.slowedPercent);
+                page.slowedPercent,
+                page.outcome.isEmpty() && page.going.round() > page.rounds.size() ? page.going : null);
     }
 }

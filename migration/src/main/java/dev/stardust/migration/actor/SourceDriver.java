@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
@@ -58,6 +59,12 @@ final class SourceDriver {
                             "its worker limits no bandwidth: if an older Stardust started the VM, restart that once",
                             failure);
                 });
+    }
+
+    CompletionStage<RoundSoFar> soFar(Attempt attempt) {
+        return copies.machine(attempt)
+                .request(MigrationOps.SEND_PROGRESS, Map.of(), HostCopies.QUICK)
+                .thenApply(reply -> Json.read(reply.toString(), RoundSoFar.class));
     }
 
     CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {

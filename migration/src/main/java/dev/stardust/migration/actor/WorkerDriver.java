@@ -1,6 +1,7 @@
 package dev.stardust.migration.actor;
 
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import java.util.concurrent.CompletableFuture;
@@ -23,6 +24,11 @@ public interface WorkerDriver {
     /** Has the rounds of a migration that is sending go no faster than that. */
     default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
         return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
+    }
+
+    /** How far the round of a migration is that is sending. Fails if its worker is older, or sends no more. */
+    default CompletionStage<RoundSoFar> soFar(Attempt attempt) {
+        return CompletableFuture.completedStage(RoundSoFar.NONE);
     }
 
     /** As {@link #run} of that command, and pages that the target has are not sent. */

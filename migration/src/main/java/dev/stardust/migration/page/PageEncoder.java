@@ -84,6 +84,7 @@ public final class PageEncoder implements AutoCloseable {
     private int lastNextSource;
     private long sequence;
     private long stateBytes;
+    private long taken;
 
     private long scanned;
     private long sent;
@@ -209,7 +210,13 @@ public final class PageEncoder implements AutoCloseable {
         }
     }
 
+    /** How many pages and blocks it has been given in all rounds. */
+    public long taken() {
+        return taken;
+    }
+
     private void page(int number) {
+        taken++;
         scanned++;
         long copy = stagingAddress + (long) staged * Pages.SIZE;
         long mask = LinePacking.copy(memory.page(number), copy);
@@ -250,6 +257,7 @@ public final class PageEncoder implements AutoCloseable {
         long copy = stagingAddress + (long) staged * Pages.SIZE;
         masks[staged++] = LinePacking.copy(address, copy);
         decided++;
+        taken++;
         blocks++;
         entry(KIND_BLOCK, disk, (int) block, 0);
         if (decided == slots || entriesRunOut()) {

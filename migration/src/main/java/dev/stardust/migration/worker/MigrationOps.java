@@ -5,6 +5,7 @@ import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.vm.worker.HostedMachine;
@@ -48,6 +49,9 @@ public final class MigrationOps {
 
     /** Source: takes {@link Pace}, for the rounds that follow while the guest runs. */
     public static final String SEND_PACE = "migration.send.pace";
+
+    /** Source: takes nothing, and answers {@link RoundSoFar} at once. */
+    public static final String SEND_PROGRESS = "migration.send.progress";
 
     /** Source: takes {@link Known}, for the rounds that follow. */
     public static final String SEND_KNOWN = "migration.send.known";
@@ -195,6 +199,9 @@ public final class MigrationOps {
                 SEND_PACE,
                 (args, vm, events) ->
                         with(vm, m -> m.sender().pace(fromTree(args, Pace.class).mibPerSecond())),
+                SEND_PROGRESS,
+                (args, vm, events) -> with(
+                        vm, m -> CompletableFuture.completedStage(m.sender().soFar())),
                 SEND_KNOWN,
                 (args, vm, events) -> {
                     Known known = fromTree(args, Known.class);

@@ -9,6 +9,7 @@ import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.page.KeyedHasher;
@@ -29,6 +30,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.agrona.DirectBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,6 +59,7 @@ final class SendSession {
     private final boolean takesOver;
     private final List<BlockBackend> replicated;
     private final ThreadPoolExecutor thread;
+    private final RoundMeter meter = new RoundMeter();
 
     // Used by the session's thread alone.
     private final SessionParts resources = new SessionParts();
@@ -126,6 +129,10 @@ final class SendSession {
         rounds = number;
         lastRound = submit("round " + number + " of sending VM " + vm.name(), () -> sendRound(number, slowing));
         return lastRound;
+    }
+
+    RoundSoFar soFar() {
+        return meter.now();
     }
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {
@@ -226,8 +233,8 @@ final class SendSession {
         }
         PageRange memory = PageRange.of(machine.memory());
         BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
-        encoder = resources.add(
-                new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
+        encoder = resources.add(new PageEncoder(
+                memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, this::sendFrame));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
         pending = new DirtyBitmap(memory.pages());
         resources.add(machine::stopDirtyLog);
@@ -238,10 +245,15 @@ final class SendSession {
         out.awaitTarget();
     }
 
+    private void sendFrame(DirectBuffer frame, int offset, int length) {
+        out.accept(frame, offset, length);
+        meter.at(encoder.taken());
+    }
+
     private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
-        sendPending(slowing);
+        sendPending(number, slowing);
         RoundCounts counts = encoder.endRound(number, false);
         // A few bytes can name GiB for the target to copy: it is not to do that while the guest stands still.
         // Nor is it to start its QEMU then, which it waits for at the end of the first round.
@@ -265,7 +277,7 @@ final class SendSession {
         for (BlockBackend volume : replicated) {
             volume.flush();
         }
-        sendPending(null);
+        sendPending(number, null);
         encoder.state(state);
         // The copies of a replicated volume follow the registry, so its guest waits for the commit.
         if (takesOver && replicated.isEmpty()) {
@@ -284,9 +296,9 @@ final class SendSession {
     }
 
     /** @param slowing null for none */
-    private void sendPending(Slowing slowing) throws IOException {
+    private void sendPending(int round, Slowing slowing) throws IOException {
         machine.collectDirty(pending);
-        disks.collect();
+        meter.begin(round, pending.cardinality() + disks.collect(), encoder.taken());
         // Not while writes are collected: of a guest that stands still all pages may be told.
         GuestBrake brake = slowing == null ? null : new GuestBrake(machine, slowing);
         try (brake) {

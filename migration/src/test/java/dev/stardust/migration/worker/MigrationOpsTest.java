@@ -15,12 +15,17 @@ import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.page.KeyedHasher;
+import dev.stardust.migration.page.PageCompression;
+import dev.stardust.migration.page.PageEncoder;
+import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.worker.TestHost.Guest;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -30,6 +35,7 @@ import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import org.agrona.BufferUtil;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -324,6 +330,31 @@ class MigrationOpsTest {
             assertEquals("", target.text());
             assertThrows(RuntimeException.class, () -> await(target.machine().resume()));
             target.destroy();
+        }
+    }
+
+    @Test
+    void aMemoryThatHasGotPagesDoesNotBeginAsTheCopyAnyMore() throws Exception {
+        Path copy = Files.write(right.data.resolve("bases").resolve("left"), new byte[MEMORY_MIB << 20]);
+        Guest target = right.create(null, MEMORY_MIB, BUSY, null);
+        MigrationOps.ReceiveStart offering = new MigrationOps.ReceiveStart(
+                right.aeronFolder(), right.endpoint, false, List.of(copy.toString()), true);
+        StreamSession session = Json.read(session(target, offering), StreamSession.class);
+        ByteBuffer page = BufferUtil.allocateDirectAligned(4096, 4096);
+        try (StreamTransport transport = StreamTransport.connect(Path.of(left.aeronFolder()), left.endpoint);
+                StreamSender sender = transport.openSender(session)) {
+            StreamOut out = new StreamOut(sender);
+            try (PageEncoder encoder = new PageEncoder(
+                    new PageRange(BufferUtil.address(page), 1),
+                    null,
+                    KeyedHasher.random(),
+                    PageCompression.NONE,
+                    PageEncoder.MIN_FRAME_BYTES,
+                    out)) {
+                encoder.endRound(1, false);
+            }
+            out.beginAsLeft();
+            assertRefused("not any more", target, MigrationOps.RECEIVE_HOLD, NOTHING);
         }
     }
 

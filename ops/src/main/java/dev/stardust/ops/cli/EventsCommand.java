@@ -66,6 +66,11 @@ final class EventsCommand implements Callable<Integer> {
         page.silent()
                 .forEach(host -> System.err.println(
                         "the events of " + host + " are missing: it is away, or runs an older Stardust"));
+        if (all.isEmpty() && !name.isEmpty()) {
+            spec.commandLine()
+                    .getErr()
+                    .println("no event is kept of a VM, host or deployment named " + Printable.of(name));
+        }
         all.sort(Comparator.comparing(event -> Instant.parse(event.time())));
         print(all.subList(Math.max(0, all.size() - tail), all.size()));
         while (follow && !spec.commandLine().getOut().checkError()) {

@@ -73,6 +73,7 @@ final class MigrateCommand implements Callable<Integer> {
             return 0;
         }
         int[] shown = {0};
+        GoingRound going = new GoingRound(spec.commandLine().getErr());
         Migration result = Interruption.noting(
                 "the migration goes on: 'stardust migrate " + vm + " --cancel' calls it off",
                 () -> Jobs.run(
@@ -87,6 +88,9 @@ final class MigrateCommand implements Callable<Integer> {
                                     boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
                                     output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
                                 }
+                            }
+                            if (!output.quiet()) {
+                                going.accept(soFar.going());
                             }
                         },
                         vm));

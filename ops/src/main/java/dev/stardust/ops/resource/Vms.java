@@ -215,12 +215,21 @@ public final class Vms {
     }
 
     /**
+     * How far a round of a migration is.
+     *
+     * @param percent of its pages and disk blocks
+     * @param leftMs how much longer it takes at its pace so far
+     */
+    public record Going(int round, int percent, long leftMs) {}
+
+    /**
      * How far a migration is.
      *
      * @param pausedUs how long the guest stood still
      * @param bytes that were sent
      * @param estimateMs how long the guest would stand still for what its last round has left
      * @param slowedPercent by how much its guest is slowed because it writes faster than it is sent
+     * @param going the round that is being sent, if it lasts
      */
     public record Migration(
             String vm,
@@ -231,7 +240,22 @@ public final class Vms {
             List<Round> rounds,
             long bytes,
             long estimateMs,
-            int slowedPercent) {
+            int slowedPercent,
+            Going going) {
+        /** One between two rounds. */
+        public Migration(
+                String vm,
+                String to,
+                String phase,
+                long totalMs,
+                long pausedUs,
+                List<Round> rounds,
+                long bytes,
+                long estimateMs,
+                int slowedPercent) {
+            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, slowedPercent, null);
+        }
+
         /** One whose guest is not slowed. */
         public Migration(
                 String vm,

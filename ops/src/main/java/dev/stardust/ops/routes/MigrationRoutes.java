@@ -7,6 +7,7 @@ import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
@@ -218,7 +219,12 @@ final class MigrationRoutes {
                     rounds,
                     rounds.stream().mapToLong(Round::bytes).sum(),
                     progress.estimateMs(),
-                    progress.slowedPercent());
+                    progress.slowedPercent(),
+                    going(progress.going()));
+        }
+
+        private static Vms.Going going(RoundSoFar round) {
+            return round == null ? null : new Vms.Going(round.round(), round.percent(), round.leftMs());
         }
     }
 }

@@ -1,0 +1,70 @@
+package dev.stardust.cluster.membership;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.typesafe.config.ConfigFactory;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.FakeRegistry;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+final class HostsTest {
+    private final ActorSystem<Void> system =
+            ActorSystem.create(Behaviors.empty(), "hosts", ConfigFactory.parseString("pekko.actor.provider = local"));
+    private final FakeRegistry registry = new FakeRegistry();
+    private final Hosts hosts = new Hosts(() -> system, new HostDirectory(registry), new Hosts.Interpreter() {
+        @Override
+        public <M> ActorRef<M> to(ActorSystem<?> asker, String name, ActorRef<M> there) {
+            return asker.ignoreRef();
+        }
+    });
+
+    /** An older one, so that the interpreter says who is asked. */
+    @BeforeEach
+    void enterAHost() {
+        TalkingNode.enter(registry, "a", 7701);
+    }
+
+    @AfterEach
+    void end() {
+        system.terminate();
+        system.getWhenTerminated().toCompletableFuture().join();
+    }
+
+    private CompletableFuture<String> ask(Function<ActorRef<String>, String> message) {
+        return hosts.ask("a", "host", Duration.ofHours(1), "greeting", message).toCompletableFuture();
+    }
+
+    private static void assertFails(ErrorCode code, String text, CompletableFuture<String> answer) {
+        ClusterException why = (ClusterException)
+                assertThrows(CompletionException.class, answer::join).getCause();
+        assertEquals(code, why.code());
+        assertTrue(why.getMessage().contains(text), why.getMessage());
+    }
+
+    @Test
+    void questionsBeforeAndAfterTheEndOfTheActorSystemHaveLostTouch() {
+        CompletableFuture<String> open = ask(replyTo -> "hello");
+        end();
+        assertFails(ErrorCode.TIMEOUT, "", open);
+        assertFails(ErrorCode.TIMEOUT, "lost touch", ask(replyTo -> "hello"));
+    }
+
+    @Test
+    void aMessageThatCannotBeMadeIsNoLossOfTouch() {
+        assertFails(ErrorCode.INTERNAL, "no words", ask(replyTo -> {
+            throw new IllegalStateException("no words");
+        }));
+    }
+}

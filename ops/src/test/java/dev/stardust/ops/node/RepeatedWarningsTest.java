@@ -1,0 +1,35 @@
+package dev.stardust.ops.node;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.core.spi.FilterReply;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+final class RepeatedWarningsTest {
+    private static final String TIMED_OUT = "{}: Timed out {}appendEntries, errorCount={}, request={}";
+
+    private final AtomicLong nowNs = new AtomicLong();
+    private final RepeatedWarnings filter = new RepeatedWarnings(nowNs::get);
+
+    private boolean passes(String logger, String format) {
+        return filter.decide(null, new LoggerContext().getLogger(logger), Level.WARN, format, null, null)
+                != FilterReply.DENY;
+    }
+
+    @Test
+    void anUnansweredHeartbeatIsToldOnceInTenSecondsAndAllElseAlways() {
+        assertTrue(passes(RepeatedWarnings.LOGGER, TIMED_OUT));
+        nowNs.addAndGet(TimeUnit.SECONDS.toNanos(9));
+        assertFalse(passes(RepeatedWarnings.LOGGER, TIMED_OUT));
+        assertTrue(passes(RepeatedWarnings.LOGGER, "{}: Failed appendEntries"));
+        assertTrue(passes(RepeatedWarnings.LOGGER, null));
+        assertTrue(passes("dev.stardust.ops", TIMED_OUT));
+        nowNs.addAndGet(TimeUnit.SECONDS.toNanos(1));
+        assertTrue(passes(RepeatedWarnings.LOGGER, TIMED_OUT));
+    }
+}
