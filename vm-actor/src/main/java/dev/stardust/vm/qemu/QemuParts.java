@@ -1,14 +1,12 @@
 package dev.stardust.vm.qemu;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.console.ConsoleServer;
 import dev.stardust.hypervisor.console.ThreadedConsole;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ConsoleThread;
 import dev.stardust.hypervisor.machine.MachineException;
-import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.memory.GuestMemory;
@@ -33,29 +31,16 @@ import java.util.function.Consumer;
 
 /** The parts of one machine: memory, disk server, console, and the process of QEMU with its monitor. */
 final class QemuParts {
-    private static final long CONNECT_MS = 30_000;
-    private static final long COMMAND_MS = 10_000;
-    private static final long QUIT_MS = 2_000;
-    private static final long LAST_WORDS_MS = 1_000;
-    /** Has the kernel end QEMU with the thread that started it. */
-    static final String KILLER = "setpriv";
-
-    /** RAM is handed over as an open file: QEMU may not look into the process that made it. */
-    private static final String INPUT = "/proc/self/fd/0";
-
-    private static final String NOTHING = ProcessBuilder.Redirect.DISCARD.file().getPath();
-
     private final QemuSpec spec;
     private final QemuHost host;
-    private final Consumer<JsonNode> events;
-    private final BiConsumer<Integer, String> ended;
+
     private final List<BlockBackend> backends;
     private final PatientDisks patience;
 
     /** All but the disks themselves, which stay the caller's until the machine is built. */
     private final Resources resources;
 
-    private final ConsoleBackend console;
+    private final RunningQemu qemu;
 
     /** Null while it is open whether a clone's RAM is its base's or a copy of it. */
     private GuestMemory memory;
@@ -64,12 +49,6 @@ final class QemuParts {
     private volatile CompletableFuture<Void> started;
 
     private BasePages basePages;
-    private WriteWatch watch;
-    private QemuProcess process;
-    private SerialLine serial;
-    private Monitor monitor;
-    private volatile StateStream state;
-    private PortForwards forwards;
 
     private QemuParts(
             QemuSpec spec,
@@ -82,8 +61,7 @@ final class QemuParts {
             throws IOException {
         this.spec = spec;
         this.host = host;
-        this.events = events;
-        this.ended = ended;
+
         this.resources = resources;
         backends = new ArrayList<>(disks);
         patience = new PatientDisks(space);
@@ -97,10 +75,11 @@ final class QemuParts {
             backends.add(drive.drive());
         }
         SerialLog log = resources.add(new SerialLog(spec.machine().serialLog()));
-        console = resources.add(
+        ConsoleBackend console = resources.add(
                 HostSystem.IS_LINUX
                         ? new ConsoleServer(spec.machine().console(), log, ConsoleThread.get())
                         : new ThreadedConsole(spec.machine().console(), log));
+        qemu = new RunningQemu(spec, host, console, patience, events, ended);
         resources.add(() -> Files.deleteIfExists(socket(QemuCommand.AGENT_SOCKET)));
         for (QemuPart part : spec.parts()) {
             if (part.socket() != null) {
@@ -109,7 +88,7 @@ final class QemuParts {
         }
         resources.add(new NbdServer(socket(QemuCommand.DISK_SOCKET), exports));
         if (!HostSystem.IS_LINUX) {
-            begin(false, () -> start(null, false, Map.of()));
+            begin(false, () -> qemu.start(null, false, Map.of(), resources));
         } else if (spec.machine().base() == null) {
             memory = resources.add(GuestMemory.create(memoryLayout()));
             begin(spec.machine().boot() == null, this::startShared);
@@ -181,76 +160,7 @@ final class QemuParts {
     }
 
     private void startShared() throws IOException {
-        start(memory.path(), true, Preload.environment(spec.folder(), null));
-    }
-
-    private void start(String memoryPath, boolean shared, Map<String, String> environment) throws IOException {
-        MachineSpec machine = spec.machine();
-        List<String> words = new ArrayList<>();
-        if (HostSystem.IS_LINUX) {
-            words.add(Programs.require(KILLER, "util-linux").toString());
-            words.addAll(List.of("--pdeathsig", "KILL"));
-        }
-        words.add(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
-        String memoryName = shared ? INPUT : memoryPath;
-        words.addAll(QemuCommand.of(spec, host.accelerator(), MachineTypes.here(), memoryName, machine.boot() == null));
-        if (HostSystem.IS_LINUX) {
-            watch = resources.add(new WriteWatch(spec.folder()));
-        }
-        try (Listener forSerial = new Listener(socket(QemuCommand.SERIAL_SOCKET));
-                Listener forMonitor = new Listener(socket(QemuCommand.MONITOR_SOCKET))) {
-            QemuProcess begun = QemuProcess.start(
-                    machine.name(),
-                    words,
-                    Path.of(shared ? memoryPath : NOTHING),
-                    spec.folder(),
-                    environment,
-                    host.files());
-            process = begun;
-            resources.add(this::end);
-            // Also ends the wait for a connection that will not come.
-            begun.onExit(status -> {
-                forSerial.giveUp();
-                forMonitor.giveUp();
-            });
-            connect(forSerial, forMonitor);
-            begun.onExit(status -> {
-                if (status == 0) {
-                    monitor.awaitEnd(QUIT_MS); // Why it ended is its last event, which another thread reads.
-                }
-                ended.accept(status, begun.lastWords());
-            });
-        }
-        state = resources.add(new StateStream(monitor, spec.folder()));
-        state.prepare(HostSystem.IS_LINUX);
-        if (HostSystem.IS_LINUX) {
-            watch.take();
-        }
-        forwards = new PortForwards(spec, monitor);
-        host.afterStart().accept(process.pid());
-    }
-
-    private void connect(Listener forSerial, Listener forMonitor) throws IOException {
-        String name = spec.machine().name();
-        try {
-            serial = new SerialLine(forSerial.accept(CONNECT_MS), console, name);
-            monitor = new Monitor(forMonitor.accept(CONNECT_MS), name, this::heard);
-            monitor.negotiate(CONNECT_MS);
-        } catch (IOException | MachineException e) {
-            process.awaitExit(LAST_WORDS_MS);
-            String words = process.lastWords();
-            throw new IOException("QEMU did not start: " + (words.isEmpty() ? e.getMessage() : words), e);
-        }
-    }
-
-    private void heard(JsonNode event) {
-        if (event.path("event").asText().equals("SHUTDOWN")) {
-            patience.answerAtOnce(); // QEMU ends when none of its requests is under way.
-        }
-        if (event.path("event").asText().equals("MIGRATION") && state != null) {
-            state.heard(event.path("data").path("status").asText());
-        }
-        events.accept(event);
+        qemu.start(memory.path(), true, Preload.environment(spec.folder(), null), resources);
     }
 
     /** What a state of it fits. */
@@ -264,22 +174,22 @@ final class QemuParts {
 
     Monitor monitor() {
         awaitStart();
-        return monitor;
+        return qemu.monitor();
     }
 
     QemuProcess process() {
         awaitStart();
-        return process;
+        return qemu.process();
     }
 
     SerialLine serial() {
         awaitStart();
-        return serial;
+        return qemu.serial();
     }
 
     StateStream state() {
         awaitStart();
-        return state;
+        return qemu.state();
     }
 
     /** What the disks' requests do that find no space. */
@@ -289,7 +199,7 @@ final class QemuParts {
 
     PortForwards forwards() {
         awaitStart();
-        return forwards;
+        return qemu.forwards();
     }
 
     /** RAM as this process sees it; that of a clone which has not begun becomes a copy of its base, to be written to. */
@@ -337,8 +247,8 @@ final class QemuParts {
             Path base = spec.machine().base();
             memory = resources.add(GuestMemory.fromBase(base, memoryLayout()));
             begin(meanwhile, () -> {
-                start(base.toString(), false, Preload.environment(spec.folder(), base));
-                basePages = new BasePages(base, memory, process.pid());
+                qemu.start(base.toString(), false, Preload.environment(spec.folder(), base), resources);
+                basePages = new BasePages(base, memory, qemu.process().pid());
             });
         }
     }
@@ -352,19 +262,7 @@ final class QemuParts {
             throw new MachineException(e.getMessage(), e);
         }
         awaitStart();
-        try {
-            if (runs) {
-                state.expect();
-                // Before the state it says that the guest is to run as soon as it can.
-                var unused = monitor.order("cont", JsonNodeFactory.instance.objectNode());
-            }
-            state.restore(stream);
-        } catch (IOException | MachineException e) {
-            // A QEMU that cannot take a state says why and ends.
-            boolean told =
-                    process.awaitExit(LAST_WORDS_MS) && !process.lastWords().isEmpty();
-            throw new MachineException(told ? process.lastWords() : e.getMessage(), e);
-        }
+        qemu.restore(stream, runs);
     }
 
     /** Begins a log of the guest's writes; from then on {@link GuestMemory#addTouched} knows of all before it. */
@@ -373,7 +271,7 @@ final class QemuParts {
         awaitStart();
         Optional<ForeignWrites> writes = spec.parts().stream().anyMatch(QemuPart::isServedOutside)
                 ? Optional.empty()
-                : watch.begin(process.pid(), bytes, basePages == null);
+                : qemu.watch().begin(qemu.process().pid(), bytes, basePages == null);
         WriteLog log = writes.<WriteLog>map(exact -> new DirtyByKernel(exact, bytes, basePages))
                 .orElseGet(() -> new DirtyByHash(memory, host.hasher(), this::refresh));
         try {
@@ -404,26 +302,5 @@ final class QemuParts {
         }
         disksToo.add(resources);
         disksToo.close();
-    }
-
-    private void end() {
-        patience.answerAtOnce();
-        try {
-            if (monitor != null) {
-                monitor.execute("quit", JsonNodeFactory.instance.objectNode(), QUIT_MS);
-            }
-        } catch (MachineException e) {
-            // It is killed then.
-        }
-        if (!process.awaitExit(QUIT_MS)) {
-            process.kill();
-            process.awaitExit(COMMAND_MS);
-        }
-        if (monitor != null) {
-            monitor.close();
-        }
-        if (serial != null) {
-            serial.close();
-        }
     }
 }

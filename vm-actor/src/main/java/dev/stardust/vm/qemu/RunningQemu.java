@@ -1,0 +1,203 @@
+package dev.stardust.vm.qemu;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.hypervisor.console.ConsoleBackend;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.hypervisor.machine.Resources;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** The process of a QEMU, and the connections to it. Nothing of it is asked for before its start is over. */
+final class RunningQemu {
+    private static final long CONNECT_MS = 30_000;
+    private static final long COMMAND_MS = 10_000;
+    private static final long QUIT_MS = 2_000;
+    private static final long LAST_WORDS_MS = 1_000;
+    /** Has the kernel end QEMU with the thread that started it. */
+    static final String KILLER = "setpriv";
+
+    /** RAM is handed over as an open file: QEMU may not look into the process that made it. */
+    private static final String INPUT = "/proc/self/fd/0";
+
+    private static final String NOTHING = ProcessBuilder.Redirect.DISCARD.file().getPath();
+
+    private final QemuSpec spec;
+    private final QemuHost host;
+    private final ConsoleBackend console;
+    private final PatientDisks patience;
+    private final Consumer<JsonNode> events;
+    private final BiConsumer<Integer, String> ended;
+
+    private WriteWatch watch;
+    private QemuProcess process;
+    private SerialLine serial;
+    private Monitor monitor;
+    private volatile StateStream state;
+    private PortForwards forwards;
+
+    /** @param ended hears the exit status and last words of the process */
+    RunningQemu(
+            QemuSpec spec,
+            QemuHost host,
+            ConsoleBackend console,
+            PatientDisks patience,
+            Consumer<JsonNode> events,
+            BiConsumer<Integer, String> ended) {
+        this.spec = spec;
+        this.host = host;
+        this.console = console;
+        this.patience = patience;
+        this.events = events;
+        this.ended = ended;
+    }
+
+    /**
+     * Starts it, once.
+     *
+     * @param shared whether RAM is a memory file of this process, else a base
+     * @param resources take what ends it, also if it does not start
+     */
+    void start(String memoryPath, boolean shared, Map<String, String> environment, Resources resources)
+            throws IOException {
+        MachineSpec machine = spec.machine();
+        List<String> words = new ArrayList<>();
+        if (HostSystem.IS_LINUX) {
+            words.add(Programs.require(KILLER, "util-linux").toString());
+            words.addAll(List.of("--pdeathsig", "KILL"));
+        }
+        words.add(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
+        String memoryName = shared ? INPUT : memoryPath;
+        words.addAll(QemuCommand.of(spec, host.accelerator(), MachineTypes.here(), memoryName, machine.boot() == null));
+        if (HostSystem.IS_LINUX) {
+            watch = resources.add(new WriteWatch(spec.folder()));
+        }
+        try (Listener forSerial = new Listener(socket(QemuCommand.SERIAL_SOCKET));
+                Listener forMonitor = new Listener(socket(QemuCommand.MONITOR_SOCKET))) {
+            QemuProcess begun = QemuProcess.start(
+                    machine.name(),
+                    words,
+                    Path.of(shared ? memoryPath : NOTHING),
+                    spec.folder(),
+                    environment,
+                    host.files());
+            process = begun;
+            resources.add(this::end);
+            // Also ends the wait for a connection that will not come.
+            begun.onExit(status -> {
+                forSerial.giveUp();
+                forMonitor.giveUp();
+            });
+            connect(forSerial, forMonitor);
+            begun.onExit(status -> {
+                if (status == 0) {
+                    monitor.awaitEnd(QUIT_MS); // Why it ended is its last event, which another thread reads.
+                }
+                ended.accept(status, begun.lastWords());
+            });
+        }
+        state = resources.add(new StateStream(monitor, spec.folder()));
+        state.prepare(HostSystem.IS_LINUX);
+        if (HostSystem.IS_LINUX) {
+            watch.take();
+        }
+        forwards = new PortForwards(spec, monitor);
+        host.afterStart().accept(process.pid());
+    }
+
+    private Path socket(String name) {
+        return spec.folder().resolve(name);
+    }
+
+    private void connect(Listener forSerial, Listener forMonitor) throws IOException {
+        String name = spec.machine().name();
+        try {
+            serial = new SerialLine(forSerial.accept(CONNECT_MS), console, name);
+            monitor = new Monitor(forMonitor.accept(CONNECT_MS), name, this::heard);
+            monitor.negotiate(CONNECT_MS);
+        } catch (IOException | MachineException e) {
+            process.awaitExit(LAST_WORDS_MS);
+            String words = process.lastWords();
+            throw new IOException("QEMU did not start: " + (words.isEmpty() ? e.getMessage() : words), e);
+        }
+    }
+
+    private void heard(JsonNode event) {
+        if (event.path("event").asText().equals("SHUTDOWN")) {
+            patience.answerAtOnce(); // QEMU ends when none of its requests is under way.
+        }
+        if (event.path("event").asText().equals("MIGRATION") && state != null) {
+            state.heard(event.path("data").path("status").asText());
+        }
+        events.accept(event);
+    }
+
+    WriteWatch watch() {
+        return watch;
+    }
+
+    QemuProcess process() {
+        return process;
+    }
+
+    SerialLine serial() {
+        return serial;
+    }
+
+    Monitor monitor() {
+        return monitor;
+    }
+
+    StateStream state() {
+        return state;
+    }
+
+    PortForwards forwards() {
+        return forwards;
+    }
+
+    /** Puts a state in, after which the guest runs if it is to. */
+    void restore(byte[] stream, boolean runs) {
+        try {
+            if (runs) {
+                state.expect();
+                // Before the state it says that the guest is to run as soon as it can.
+                var unused = monitor.order("cont", JsonNodeFactory.instance.objectNode());
+            }
+            state.restore(stream);
+        } catch (IOException | MachineException e) {
+            // A QEMU that cannot take a state says why and ends.
+            boolean told =
+                    process.awaitExit(LAST_WORDS_MS) && !process.lastWords().isEmpty();
+            throw new MachineException(told ? process.lastWords() : e.getMessage(), e);
+        }
+    }
+
+    private void end() {
+        patience.answerAtOnce();
+        try {
+            if (monitor != null) {
+                monitor.execute("quit", JsonNodeFactory.instance.objectNode(), QUIT_MS);
+            }
+        } catch (MachineException e) {
+            // It is killed then.
+        }
+        if (!process.awaitExit(QUIT_MS)) {
+            process.kill();
+            process.awaitExit(COMMAND_MS);
+        }
+        if (monitor != null) {
+            monitor.close();
+        }
+        if (serial != null) {
+            serial.close();
+        }
+    }
+}
