@@ -316,6 +316,7 @@ class UpkeepTest {
 
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
+        operator.out("start app-3"); // One that runs in surplus is not counted as wanted.
         String listed = operator.out("deployment ls");
         assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2\n.*"), listed);
         operator.out("deployment rollback shop");

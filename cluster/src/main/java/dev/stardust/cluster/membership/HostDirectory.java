@@ -56,7 +56,7 @@ public final class HostDirectory implements HostVerdicts {
                 .orElse(WireVersion.CURRENT);
     }
 
-    /** The host whose actor system has this address. */
+    /** The host whose actor system has this address; the living one, where a dead one had it before. */
     public Optional<String> hostAt(Address artery) {
         return idAt(HOSTS, artery);
     }
@@ -66,7 +66,7 @@ public final class HostDirectory implements HostVerdicts {
                 .filter(entry ->
                         parse(entry).filter(a -> a.artery().equals(artery)).isPresent())
                 .map(entry -> entry.key().substring(prefix.length()))
-                .findFirst();
+                .min(Comparator.comparing(id -> !alive(id)));
     }
 
     /** Whether the host's lease lives, as far as this node has seen. */

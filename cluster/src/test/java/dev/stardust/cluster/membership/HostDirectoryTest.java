@@ -29,6 +29,14 @@ class HostDirectoryTest {
         assertFalse(directory.dead(TalkingNode.address(7711).artery()), "another");
     }
 
+    @Test
+    void aLivingHostAtTheAddressOfADeadOneIsNotTakenForDead() {
+        TalkingNode.enter(registry, "a", 7701);
+        TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("a"), "why"));
+        TalkingNode.enter(registry, "b", 7701);
+        assertFalse(directory.dead(TalkingNode.address(7701).artery()));
+    }
+
     private List<Integer> seeds(String selfId, int port) {
         return directory.seedNodes(selfId, TalkingNode.address(port)).stream()
                 .map(address -> address.getPort().get())

@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.ByteArrayInputStream;
@@ -25,6 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
@@ -72,11 +74,12 @@ record Entries(Map<String, String> values, long revision) {
                 cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
-    /** These, with the VMs and volumes of a newer one, and with its copies and migrations alone: old ones would undo what has happened since. */
+    /** These, with the hosts, deployments, VMs and volumes of a newer one, and with its copies and migrations alone: old ones would undo what has happened since. */
     Entries withVmsOf(Entries newer) {
         List<Kind<?>> living = List.of(
                 Kind.HOSTS,
                 Kind.DEPLOYMENTS,
+                Kind.REVISIONS,
                 Kind.VMS,
                 Kind.PLACEMENTS,
                 Kind.ARRIVALS,
@@ -85,6 +88,11 @@ record Entries(Map<String, String> values, long revision) {
                 Kind.MIGRATIONS);
         Map<String, String> all = new TreeMap<>(values);
         all.keySet().removeIf(key -> key.startsWith(Kind.REPLICAS.key("")) || key.startsWith(Kind.MIGRATIONS.key("")));
+        // A deployment that was made anew has begun its numbers anew.
+        all.keySet()
+                .removeIf(key -> key.startsWith(Kind.REVISIONS.key(""))
+                        && newer.values.containsKey(Kind.DEPLOYMENTS.key(
+                                key.substring(Kind.REVISIONS.key("").length()).replaceFirst("@.*", ""))));
         newer.values.forEach((key, value) -> {
             if (living.stream().anyMatch(kind -> key.startsWith(kind.key("")))) {
                 all.put(key, value);
@@ -102,6 +110,30 @@ record Entries(Map<String, String> values, long revision) {
                 .picture()
                 .vms()
                 .forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
+        return new Entries(all, revision);
+    }
+
+    /**
+     * These, where a host whose name another has taken since is called by its id.
+     *
+     * @param present ids of the hosts that keep their names
+     */
+    Entries withNamesFor(Set<String> present) {
+        Picture picture = picture();
+        Map<String, HostEntry> hosts = new TreeMap<>(picture.hosts());
+        Set<String> taken = present.stream().map(picture::hostName).collect(Collectors.toSet());
+        hosts.replaceAll((id, host) -> !present.contains(id) && taken.contains(host.name()) ? host.named(id) : host);
+        Map<String, String> all = new TreeMap<>(values);
+        hosts.forEach((id, host) -> {
+            if (!host.equals(picture.hosts().get(id))) {
+                all.put(Kind.HOSTS.key(id), Kind.HOSTS.write(host));
+            }
+        });
+        picture.all(Kind.HOST_NAMES).forEach((name, id) -> {
+            if (!hosts.containsKey(id) || !hosts.get(id).name().equals(name)) {
+                all.remove(Kind.HOST_NAMES.key(name));
+            }
+        });
         return new Entries(all, revision);
     }
 

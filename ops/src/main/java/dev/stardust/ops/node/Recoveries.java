@@ -188,7 +188,8 @@ final class Recoveries implements AutoCloseable {
                 : restored(
                         source,
                         newest,
-                        ahead.map(peer -> peer.standing().generation()).orElse(self.generation()));
+                        ahead.map(peer -> peer.standing().generation()).orElse(self.generation()),
+                        hosts);
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             refound(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
@@ -204,12 +205,14 @@ final class Recoveries implements AutoCloseable {
     }
 
     /** A registry that is older than the backup, or damaged, tells of no removal. Revisions begin anew with a generation, whose number is a time. */
-    private static Entries restored(Clusters.Backup backup, Entries newest, long generation) {
+    private static Entries restored(Clusters.Backup backup, Entries newest, long generation, Set<String> living) {
         Entries all = Entries.of(backup).withVmsOf(newest);
         boolean later = newest.revision() >= backup.revision()
                 || (newest.revision() > 0
                         && generation >= Instant.parse(backup.made()).getEpochSecond());
-        return later ? all.withoutRulesOfRemoved(newest) : all;
+        Set<String> present = new TreeSet<>(living);
+        present.addAll((later ? newest : Entries.of(backup)).picture().hosts().keySet());
+        return (later ? all.withoutRulesOfRemoved(newest) : all).withNamesFor(present);
     }
 
     /** Who has the newest registry, unless that is this node. Revisions of different generations say nothing of each other. */

@@ -19,6 +19,9 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -29,6 +32,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -68,21 +72,35 @@ final class HistoryRoutes {
             return picture.all(Kind.DEPLOYMENTS).keySet().stream()
                     .map(name -> {
                         List<Vm> its = byName.getOrDefault(name, List.of());
+                        Integer size = Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class)
+                                .vms();
+                        NavigableMap<Integer, Revision> files = Revision.all(picture, name);
+                        Predicate<String> wanted = size != null && its.size() > size && !files.isEmpty()
+                                ? namedIn(files.lastEntry().getValue())
+                                : vm -> true;
                         return new Summary(
                                 name,
                                 its.size(),
                                 (int) its.stream()
-                                        .filter(vm -> vm.state().equals("running"))
+                                        .filter(vm -> vm.state().equals("running") && wanted.test(vm.name()))
                                         .count(),
                                 its.stream().mapToLong(Vm::memoryMib).sum(),
-                                Revision.all(picture, name).keySet().stream()
-                                        .max(Integer::compare)
-                                        .orElse(0),
-                                Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class)
-                                        .vms());
+                                files.isEmpty() ? 0 : files.lastKey(),
+                                size);
                     })
                     .toArray(Summary[]::new);
         });
+    }
+
+    /** Takes all for its own if its text is not kept, or is read no more. */
+    private static Predicate<String> namedIn(Revision file) {
+        try {
+            return DeploymentSpec.parse(file.file(), file.text(), file.counts()).vms().stream()
+                    .map(VmSpec::name)
+                    .collect(Collectors.toSet())::contains;
+        } catch (ClusterException | SpecException e) {
+            return vm -> true;
+        }
     }
 
     private CompletionStage<Deployments.Details> get(String name) {

@@ -6,11 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -62,6 +64,45 @@ class EntriesTest {
         assertEquals(
                 List.of("migrations/web"),
                 state.under("migrations/").stream().map(entry -> entry.key()).toList());
+    }
+
+    private static String host(String name) {
+        return Kind.HOSTS.write(
+                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
+    }
+
+    @Test
+    void namesThatOtherHostsHaveTakenSinceTheBackupStayTheirs() {
+        Entries backup = new Entries(
+                Map.of(
+                        "hosts/a-1",
+                        host("a"),
+                        "hosts/b-1",
+                        host("b"),
+                        "hosts/c-1",
+                        host("c"),
+                        "host-names/a",
+                        "a-1",
+                        "host-names/b",
+                        "b-1",
+                        "host-names/c",
+                        "c-1"),
+                7);
+        // The first was replaced, the second renamed, the third removed.
+        Entries living = new Entries(Map.of("hosts/a-2", host("a"), "hosts/b-1", host("d"), "hosts/b-2", host("b")), 9);
+        Set<String> present = Set.of("a-2", "b-1", "b-2");
+        Entries restored = backup.withVmsOf(living).withNamesFor(present);
+        assertEquals(List.of("a-1", "c"), restored.outcome("", present).away());
+        assertEquals(Map.of("c", "c-1"), restored.picture().all(Kind.HOST_NAMES));
+    }
+
+    @Test
+    void aDeploymentThatLivesKeepsItsOwnHistoryAlone() {
+        Entries backup = new Entries(Map.of("revisions/shop@000005", "old", "revisions/shop-2@000001", "old"), 7);
+        Entries living = new Entries(Map.of("deployments/shop", "new", "revisions/shop@000001", "new"), 9);
+        assertEquals(
+                Map.of("deployments/shop", "new", "revisions/shop@000001", "new", "revisions/shop-2@000001", "old"),
+                backup.withVmsOf(living).values());
     }
 
     @Test

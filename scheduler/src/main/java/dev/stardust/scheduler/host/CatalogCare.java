@@ -86,6 +86,8 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public void changed(VmView vm) {
-        events.add("vm", vm.name(), vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
+        // It may have moved, or have been on its way here.
+        String state = vm.state().equals(VmState.GONE.label()) ? "gone from this host" : vm.state();
+        events.add("vm", vm.name(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
     }
 }

@@ -89,6 +89,12 @@ public record HostEntry(
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, false);
     }
 
+    /** The same under another name. */
+    public HostEntry named(String other) {
+        return new HostEntry(
+                other, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, lackedCpus, tls);
+    }
+
     /** How far its node was when it last took its place. */
     public TlsStage tlsStage() {
         return TlsStage.of(tls).orElse(TlsStage.PLAIN);
