@@ -106,6 +106,39 @@ class HostsComeAndGoTest {
         }
     }
 
+    @Test
+    @Tag("soak")
+    void aHostThatHasReplacedAnotherSinceTheBackupLivesThroughTheRestore(
+            @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
+            nodes = cluster.nodes();
+            Operator operator = new Operator(nodes, nodes.member("node-1"));
+            Member third = nodes.member("node-3");
+            String old = operator.at("node-3").get("/node").path("id").asText();
+            operator.out("drain node-2 --deadline 1s");
+            operator.out("cluster backup " + folder.resolve("backup"));
+            operator.out("node ready node-2");
+            LocalCluster.killHost(third);
+            operator.await("/cluster", "alive", "2");
+            operator.out("node rm --force node-3");
+            LocalCluster.deleteTree(third.data());
+            nodes.start(third);
+            nodes.awaitState(third, "standby", LIMIT_MS);
+            operator.at("node-3")
+                    .out("cluster join 127.0.0.1:" + nodes.member("node-1").portBase());
+            operator.await("/cluster", "alive", "3");
+            cluster.run("web", third, 32, GUEST);
+
+            String told = operator.out("cluster restore --yes " + folder.resolve("backup"));
+            assertTrue(told.contains("dead from then on: " + old + ";"), told);
+            operator.await("/vms/web", "state", "running");
+            operator.out("migrate web --to node-2");
+            operator.out("migrate web --to node-3");
+            operator.out("node rm " + old);
+            assertEquals("node-1\nnode-2\nnode-3\n", operator.out("node ls -q"));
+        }
+    }
+
     private static void drainAlone(Cli cli) throws Exception {
         cli.run("node", "leave").refused(6, "last");
         Cli.Answer stuck = cli.run("drain", "node-1", "--watch");

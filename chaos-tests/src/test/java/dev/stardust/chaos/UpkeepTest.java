@@ -203,6 +203,23 @@ class UpkeepTest {
     }
 
     @Test
+    void aTargetThatCannotWriteItsRecordKeepsNoMachine() throws Exception {
+        operator.with("deploy", file("kept", "", "name: kept, placement: {prefer: {rack: node-1}}, args: " + IDLE))
+                .ok();
+        works("kept", "node-1");
+        Member target = cluster.nodes().member("node-2");
+        Path inTheWay = Files.createDirectories(target.data().resolve("records/kept/vm.json.new/in-the-way"));
+        operator.type("migrate kept --to node-2").refused(6, "was not moved");
+        LocalCluster.await(
+                "it has nothing of it",
+                Operator.LIMIT_MS,
+                () -> Files.notExists(inTheWay) && Files.notExists(target.vmFolder("kept")));
+        operator.out("migrate kept --to node-2");
+        works("kept", "node-2");
+        operator.out("deployment rm --force kept");
+    }
+
+    @Test
     void theMigrationOfAGuestThatEndsOnTheWayIsCalledOff() throws Exception {
         operator.with(
                         "deploy",

@@ -42,9 +42,15 @@ public final class HostDirectory implements HostVerdicts {
         this.registry = registry;
     }
 
-    /** Empty when the host is unknown here. */
+    /** Empty when the host is unknown here, or is dead and a living one has its address, which would answer in its name. */
     public Optional<HostAddress> address(String hostId) {
-        return registry.now().get(HOSTS + hostId).flatMap(HostDirectory::parse);
+        return registry.now()
+                .get(HOSTS + hostId)
+                .flatMap(HostDirectory::parse)
+                .filter(address -> alive(hostId)
+                        || hostAt(address.artery())
+                                .filter(other -> !other.equals(hostId) && alive(other))
+                                .isEmpty());
     }
 
     /** The {@link WireVersion} of that host's node, as far as this node has seen. */

@@ -35,6 +35,7 @@ class HostDirectoryTest {
         TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("a"), "why"));
         TalkingNode.enter(registry, "b", 7701);
         assertFalse(directory.dead(TalkingNode.address(7701).artery()));
+        assertEquals(Optional.empty(), directory.address("a"));
     }
 
     private List<Integer> seeds(String selfId, int port) {

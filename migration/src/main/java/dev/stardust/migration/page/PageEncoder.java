@@ -14,6 +14,7 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.BitUtil;
 import org.agrona.BufferUtil;
 import org.agrona.UnsafeApi;
@@ -84,7 +85,7 @@ public final class PageEncoder implements AutoCloseable {
     private int lastNextSource;
     private long sequence;
     private long stateBytes;
-    private long taken;
+    private final AtomicLong taken = new AtomicLong();
 
     private long scanned;
     private long sent;
@@ -210,13 +211,17 @@ public final class PageEncoder implements AutoCloseable {
         }
     }
 
-    /** How many pages and blocks it has been given in all rounds. */
+    /** How many pages and blocks it has been given in all rounds. For any thread. */
     public long taken() {
-        return taken;
+        return taken.get();
+    }
+
+    private void countTaken() {
+        taken.lazySet(taken.get() + 1);
     }
 
     private void page(int number) {
-        taken++;
+        countTaken();
         scanned++;
         long copy = stagingAddress + (long) staged * Pages.SIZE;
         long mask = LinePacking.copy(memory.page(number), copy);
@@ -257,7 +262,7 @@ public final class PageEncoder implements AutoCloseable {
         long copy = stagingAddress + (long) staged * Pages.SIZE;
         masks[staged++] = LinePacking.copy(address, copy);
         decided++;
-        taken++;
+        countTaken();
         blocks++;
         entry(KIND_BLOCK, disk, (int) block, 0);
         if (decided == slots || entriesRunOut()) {

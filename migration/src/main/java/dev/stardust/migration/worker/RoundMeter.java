@@ -2,32 +2,32 @@ package dev.stardust.migration.worker;
 
 import dev.stardust.migration.core.RoundSoFar;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
-/** How far a sender is in its round: its thread tells, any other may ask. */
+/** How far a sender is in a round that begins now. For any thread. */
 final class RoundMeter {
-    private int round;
-    private long total;
-    private long before;
-    private long done;
-    private long beganNs;
+    private final int round;
+    private final long total;
+    private final LongSupplier taken;
+    private final long before;
+    private final long beganNs = System.nanoTime();
 
-    /** @param taken as {@link #at} takes it */
-    synchronized void begin(int number, long pagesAndBlocks, long taken) {
-        round = number;
-        total = pagesAndBlocks;
-        before = taken;
-        done = 0;
-        beganNs = System.nanoTime();
+    /**
+     * @param total its pages and blocks
+     * @param taken counts those of all rounds
+     */
+    RoundMeter(int round, long total, LongSupplier taken) {
+        this.round = round;
+        this.total = total;
+        this.taken = taken;
+        before = taken.getAsLong();
     }
 
-    /** @param taken pages and blocks of all rounds so far */
-    synchronized void at(long taken) {
-        done = Math.min(total, taken - before);
-    }
-
-    synchronized RoundSoFar now() {
-        return round == 0
-                ? RoundSoFar.NONE
-                : new RoundSoFar(round, done, total, TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+    RoundSoFar read() {
+        return new RoundSoFar(
+                round,
+                Math.min(total, taken.getAsLong() - before),
+                total,
+                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
     }
 }

@@ -30,7 +30,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import org.agrona.DirectBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,7 +58,6 @@ final class SendSession {
     private final boolean takesOver;
     private final List<BlockBackend> replicated;
     private final ThreadPoolExecutor thread;
-    private final RoundMeter meter = new RoundMeter();
 
     // Used by the session's thread alone.
     private final SessionParts resources = new SessionParts();
@@ -72,6 +70,7 @@ final class SendSession {
     private DirtyBitmap pending;
 
     private volatile StreamOut out;
+    private volatile RoundMeter meter;
     private volatile boolean stopped;
 
     // Guarded by this.
@@ -132,7 +131,8 @@ final class SendSession {
     }
 
     RoundSoFar soFar() {
-        return meter.now();
+        RoundMeter now = meter;
+        return now == null ? RoundSoFar.NONE : now.read();
     }
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {
@@ -233,8 +233,8 @@ final class SendSession {
         }
         PageRange memory = PageRange.of(machine.memory());
         BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
-        encoder = resources.add(new PageEncoder(
-                memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, this::sendFrame));
+        encoder = resources.add(
+                new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
         pending = new DirtyBitmap(memory.pages());
         resources.add(machine::stopDirtyLog);
@@ -243,11 +243,6 @@ final class SendSession {
         encoder.untouched(pending.pages() - pending.cardinality());
         disks = resources.add(new SourceDisks(vm.disks()));
         out.awaitTarget();
-    }
-
-    private void sendFrame(DirectBuffer frame, int offset, int length) {
-        out.accept(frame, offset, length);
-        meter.at(encoder.taken());
     }
 
     private RoundStats sendRound(int number, Slowing slowing) throws IOException {
@@ -298,7 +293,7 @@ final class SendSession {
     /** @param slowing null for none */
     private void sendPending(int round, Slowing slowing) throws IOException {
         machine.collectDirty(pending);
-        meter.begin(round, pending.cardinality() + disks.collect(), encoder.taken());
+        meter = new RoundMeter(round, pending.cardinality() + disks.collect(), encoder::taken);
         // Not while writes are collected: of a guest that stands still all pages may be told.
         GuestBrake brake = slowing == null ? null : new GuestBrake(machine, slowing);
         try (brake) {

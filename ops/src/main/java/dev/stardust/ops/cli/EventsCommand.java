@@ -66,7 +66,7 @@ final class EventsCommand implements Callable<Integer> {
         page.silent()
                 .forEach(host -> System.err.println(
                         "the events of " + host + " are missing: it is away, or runs an older Stardust"));
-        if (all.isEmpty() && !name.isEmpty()) {
+        if (all.isEmpty() && !name.isEmpty() && page.silent().isEmpty()) {
             spec.commandLine()
                     .getErr()
                     .println("no event is kept of a VM, host or deployment named " + Printable.of(name));

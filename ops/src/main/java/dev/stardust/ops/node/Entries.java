@@ -26,6 +26,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
@@ -74,30 +76,48 @@ record Entries(Map<String, String> values, long revision) {
                 cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
-    /** These, with the hosts, deployments, VMs and volumes of a newer one, and with its copies and migrations alone: old ones would undo what has happened since. */
+    /** These, with the hosts, deployments, VMs and volumes of a newer one, and with its copies and migrations alone, and no drain: old ones would undo what has happened since. */
     Entries withVmsOf(Entries newer) {
         List<Kind<?>> living = List.of(
                 Kind.HOSTS,
                 Kind.DEPLOYMENTS,
-                Kind.REVISIONS,
                 Kind.VMS,
                 Kind.PLACEMENTS,
                 Kind.ARRIVALS,
                 Kind.VOLUMES,
                 Kind.REPLICAS,
                 Kind.MIGRATIONS);
+        return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
+                .with(newer, living);
+    }
+
+    /** These, with what a later one says of the drains, labels and removals of hosts, and of the files of its deployments. */
+    Entries withUpkeepOf(Entries later) {
+        // A deployment that was made anew has begun its numbers anew, and a host may have lost all its labels.
+        return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
+                        || later.has(Kind.HOSTS, Kind.LABELS, key))
+                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.LABELS, Kind.REMOVED));
+    }
+
+    /** Whether a key is of a part, and these have the owner of that name. */
+    private boolean has(Kind<?> owner, Kind<?> part, String key) {
+        return key.startsWith(part.key(""))
+                && values.containsKey(owner.key(key.substring(part.key("").length())));
+    }
+
+    private static boolean isOf(String key, List<Kind<?>> kinds) {
+        return kinds.stream().anyMatch(kind -> key.startsWith(kind.key("")));
+    }
+
+    private Entries without(Predicate<String> keys) {
+        Map<String, String> rest = new TreeMap<>(values);
+        rest.keySet().removeIf(keys);
+        return new Entries(rest, revision);
+    }
+
+    private Entries with(Entries other, List<Kind<?>> kinds) {
         Map<String, String> all = new TreeMap<>(values);
-        all.keySet().removeIf(key -> key.startsWith(Kind.REPLICAS.key("")) || key.startsWith(Kind.MIGRATIONS.key("")));
-        // A deployment that was made anew has begun its numbers anew.
-        all.keySet()
-                .removeIf(key -> key.startsWith(Kind.REVISIONS.key(""))
-                        && newer.values.containsKey(Kind.DEPLOYMENTS.key(
-                                key.substring(Kind.REVISIONS.key("").length()).replaceFirst("@.*", ""))));
-        newer.values.forEach((key, value) -> {
-            if (living.stream().anyMatch(kind -> key.startsWith(kind.key("")))) {
-                all.put(key, value);
-            }
-        });
+        all.putAll(other.without(key -> !isOf(key, kinds)).values);
         return new Entries(all, revision);
     }
 
@@ -116,13 +136,21 @@ record Entries(Map<String, String> values, long revision) {
     /**
      * These, where a host whose name another has taken since is called by its id.
      *
-     * @param present ids of the hosts that keep their names
+     * @param living ids of the hosts that answer, which keep their names
+     * @param latest the registry whose hosts keep theirs otherwise
+     * @param own the name of this host, of which no registry may know
      */
-    Entries withNamesFor(Set<String> present) {
+    Entries withNamesFor(Set<String> living, Entries latest, String own) {
+        Set<String> present = new TreeSet<>(latest.picture().hosts().keySet());
+        present.addAll(living);
         Picture picture = picture();
         Map<String, HostEntry> hosts = new TreeMap<>(picture.hosts());
-        Set<String> taken = present.stream().map(picture::hostName).collect(Collectors.toSet());
-        hosts.replaceAll((id, host) -> !present.contains(id) && taken.contains(host.name()) ? host.named(id) : host);
+        Set<String> taken = Stream.concat(Stream.of(own), present.stream().map(picture::hostName))
+                .collect(Collectors.toSet());
+        hosts.replaceAll((id, host) ->
+                (present.contains(id) ? !living.contains(id) && host.name().equals(own) : taken.contains(host.name()))
+                        ? host.named(id)
+                        : host);
         Map<String, String> all = new TreeMap<>(values);
         hosts.forEach((id, host) -> {
             if (!host.equals(picture.hosts().get(id))) {
@@ -155,9 +183,7 @@ record Entries(Map<String, String> values, long revision) {
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
         Map<String, String> next = new TreeMap<>(values);
         next.keySet()
-                .removeIf(key -> old
-                        && Stream.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS)
-                                .anyMatch(kind -> key.startsWith(kind.key(""))));
+                .removeIf(key -> old && isOf(key, List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS)));
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));

@@ -168,7 +168,9 @@ final class Recoveries implements AutoCloseable {
                             + ", and this node has none of its chunks: restore it on a host of that cluster");
         }
         Map<String, String> others = peers.others(Picture.of(seat.state()));
-        others.putAll(peers.others(Entries.of(source).picture()));
+        boolean knowsBetter = isLater(seat.state().revision(), self.generation(), source);
+        peers.others(Entries.of(source).picture())
+                .forEach((id, address) -> others.merge(id, address, (own, then) -> knowsBetter ? own : then));
         List<Peers.Peer> living = peers.answering(others);
         requireNoOlder(others, living, Entries.of(source).picture());
         if (request.backup() == null) {
@@ -204,15 +206,19 @@ final class Recoveries implements AutoCloseable {
         return entries.outcome(from, hosts);
     }
 
-    /** A registry that is older than the backup, or damaged, tells of no removal. Revisions begin anew with a generation, whose number is a time. */
-    private static Entries restored(Clusters.Backup backup, Entries newest, long generation, Set<String> living) {
-        Entries all = Entries.of(backup).withVmsOf(newest);
-        boolean later = newest.revision() >= backup.revision()
-                || (newest.revision() > 0
-                        && generation >= Instant.parse(backup.made()).getEpochSecond());
-        Set<String> present = new TreeSet<>(living);
-        present.addAll((later ? newest : Entries.of(backup)).picture().hosts().keySet());
-        return (later ? all.withoutRulesOfRemoved(newest) : all).withNamesFor(present);
+    /** A registry that is older than the backup, or damaged, tells of no removal. */
+    private Entries restored(Clusters.Backup backup, Entries newest, long generation, Set<String> living) {
+        Entries old = Entries.of(backup);
+        Entries all = old.withVmsOf(newest);
+        return isLater(newest.revision(), generation, backup)
+                ? all.withoutRulesOfRemoved(newest).withUpkeepOf(newest).withNamesFor(living, newest, settings.name())
+                : all.withNamesFor(living, old, settings.name());
+    }
+
+    /** Revisions begin anew with a generation, whose number is a time. */
+    private static boolean isLater(long revision, long generation, Clusters.Backup than) {
+        return revision >= than.revision()
+                || (revision > 0 && generation >= Instant.parse(than.made()).getEpochSecond());
     }
 
     /** Who has the newest registry, unless that is this node. Revisions of different generations say nothing of each other. */

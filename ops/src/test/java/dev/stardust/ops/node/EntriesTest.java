@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -91,7 +92,7 @@ class EntriesTest {
         // The first was replaced, the second renamed, the third removed.
         Entries living = new Entries(Map.of("hosts/a-2", host("a"), "hosts/b-1", host("d"), "hosts/b-2", host("b")), 9);
         Set<String> present = Set.of("a-2", "b-1", "b-2");
-        Entries restored = backup.withVmsOf(living).withNamesFor(present);
+        Entries restored = backup.withVmsOf(living).withNamesFor(Set.of("b-2"), living, "b");
         assertEquals(List.of("a-1", "c"), restored.outcome("", present).away());
         assertEquals(Map.of("c", "c-1"), restored.picture().all(Kind.HOST_NAMES));
     }
@@ -102,7 +103,29 @@ class EntriesTest {
         Entries living = new Entries(Map.of("deployments/shop", "new", "revisions/shop@000001", "new"), 9);
         assertEquals(
                 Map.of("deployments/shop", "new", "revisions/shop@000001", "new", "revisions/shop-2@000001", "old"),
-                backup.withVmsOf(living).values());
+                backup.withVmsOf(living).withUpkeepOf(living).values());
+    }
+
+    @Test
+    void aHostThatNoRegistryKnowsKeepsItsName() {
+        Entries backup = new Entries(Map.of("hosts/a-1", host("a"), "host-names/a", "a-1"), 7);
+        Picture restored = backup.withNamesFor(Set.of("a-2"), backup, "a").picture();
+        assertEquals("a-1", restored.hostName("a-1"));
+        assertEquals(Map.of(), restored.all(Kind.HOST_NAMES));
+    }
+
+    @Test
+    void drainsLabelsAndRemovalsOfHostsAreThoseOfTheLivingRegistry() {
+        Entries backup = new Entries(Map.of("drains/a", "old", "labels/a", "old", "labels/c", "old"), 7);
+        assertEquals(
+                Set.of("labels/a", "labels/c"),
+                backup.withVmsOf(new Entries(Map.of(), 0)).values().keySet());
+        Map<String, String> now =
+                Map.of("hosts/a", "new", "drains/b", "new", "labels/b", "new", Kind.REMOVED.key("c"), "new");
+        Entries living = new Entries(now, 9);
+        Map<String, String> expected = new TreeMap<>(now);
+        expected.put("labels/c", "old");
+        assertEquals(expected, backup.withVmsOf(living).withUpkeepOf(living).values());
     }
 
     @Test

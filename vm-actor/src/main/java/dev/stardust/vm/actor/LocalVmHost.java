@@ -473,7 +473,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             if (!records.has(vm) && !running.contains(vm) && !Files.isSymbolicLink(folder(vm))) {
                 LOG.info("removing what is left of VM {}", vm);
                 forget(vm);
-                networks.detach(vm);
             }
         }
     }
