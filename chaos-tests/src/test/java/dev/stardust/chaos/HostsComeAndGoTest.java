@@ -48,8 +48,10 @@ class HostsComeAndGoTest {
                             Files.write(folder.resolve("unread"), unread).toString())
                     .ok();
             drainAlone(cli);
-            long chunks = nodes.client(first).get("/cluster").path("chunks").asLong();
-            assertTrue(cli.run("cluster", "status").ok().out().contains(" " + chunks + " chunks have only one copy\n"));
+            // Of one answer, since a guest that has just started may add a chunk at any time.
+            String status = cli.run("cluster", "status").ok().out();
+            assertTrue(
+                    status.matches("(?s).*\nchunks +(\\d+) on this node.* \\1 chunks have only one copy\n.*"), status);
 
             int ports = LocalCluster.freePortBase(3);
             Member second = join("node-2", ports);

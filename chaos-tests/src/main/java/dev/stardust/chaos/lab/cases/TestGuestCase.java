@@ -27,7 +27,7 @@ final class TestGuestCase implements LinuxCase {
             Files.copy(in, elf);
         }
         LabGuest guest = lab.start(MachineSpec.of("test", MEMORY_MIB, lab.serialLog("test"))
-                .withBoot(BootSpec.of(elf, "run_s=3 hb_ms=500")));
+                .withBoot(BootSpec.of(elf, "run_s=3 hb_ms=50")));
         guest.awaitLine("ready");
         guest.awaitEnd();
         LabContext.check(guest.lines().stream().anyMatch(l -> l.startsWith("hb n=4 ")), "fewer than four heartbeats");
