@@ -76,6 +76,16 @@ final class Monitor implements AutoCloseable {
         return said.path("return");
     }
 
+    /** Runs a line of the monitor for humans, for what QMP has no command; gives what that prints. */
+    String tell(String line, long timeoutMs) {
+        return execute(
+                        "human-monitor-command",
+                        JsonNodeFactory.instance.objectNode().put("command-line", line),
+                        timeoutMs)
+                .asText()
+                .strip();
+    }
+
     /** Waits for what an event brings about, unless QEMU ends before. */
     <T> T awaitEvent(String what, CompletableFuture<T> heard, long timeoutMs) {
         var unused = await(what, CompletableFuture.anyOf(heard, over), timeoutMs);

@@ -1,6 +1,5 @@
 package dev.stardust.vm.qemu;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.hypervisor.machine.MachineException;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,13 +73,8 @@ final class PortForwards {
         return spec.parts().stream().flatMap(part -> part.forwards().stream()).toList();
     }
 
-    /** What QEMU answers, nothing when all is well: there is no command of QMP for it. */
+    /** What QEMU answers, nothing when all is well. */
     private String add(String rule) {
-        return monitor.execute(
-                        "human-monitor-command",
-                        JsonNodeFactory.instance.objectNode().put("command-line", "hostfwd_add " + rule),
-                        TIMEOUT_MS)
-                .asText()
-                .strip();
+        return monitor.tell("hostfwd_add " + rule, TIMEOUT_MS);
     }
 }

@@ -46,6 +46,7 @@ public final class QemuMachine implements LocalMachine {
 
     // Of operations.
     private WriteLog dirty;
+    private boolean hasStopped;
 
     /** What was saved since the guest stood still: QEMU tells its state once only until it has gone on. */
     private MachineState saved;
@@ -203,7 +204,7 @@ public final class QemuMachine implements LocalMachine {
     }
 
     private void saveRunning(Runnable paused, Runnable meanwhile) {
-        parts.patience().answerAtOnce();
+        readyToStop();
         stopped = new CompletableFuture<>();
         moves = true;
         try {
@@ -280,9 +281,19 @@ public final class QemuMachine implements LocalMachine {
         if (!life.mustPause()) {
             return;
         }
-        parts.patience().answerAtOnce();
+        readyToStop();
         command("stop");
         standsStill();
+    }
+
+    /** Whatever stands still may be saved. */
+    private void readyToStop() {
+        if (!hasStopped) {
+            KernelHandover.await(
+                    spec.machine(), parts.monitor(), () -> life.status().uptimeMs());
+            hasStopped = true;
+        }
+        parts.patience().answerAtOnce();
     }
 
     private void standsStill() {

@@ -80,13 +80,13 @@ final class QemuParts {
                         ? new ConsoleServer(spec.machine().console(), log, ConsoleThread.get())
                         : new ThreadedConsole(spec.machine().console(), log));
         qemu = new RunningQemu(spec, host, console, patience, events, ended);
-        resources.add(() -> Files.deleteIfExists(socket(QemuCommand.AGENT_SOCKET)));
+        resources.add(() -> Files.deleteIfExists(spec.socket(QemuCommand.AGENT_SOCKET)));
         for (QemuPart part : spec.parts()) {
             if (part.socket() != null) {
-                resources.add(() -> Files.deleteIfExists(socket(part.socket())));
+                resources.add(() -> Files.deleteIfExists(spec.socket(part.socket())));
             }
         }
-        resources.add(new NbdServer(socket(QemuCommand.DISK_SOCKET), exports));
+        resources.add(new NbdServer(spec.socket(QemuCommand.DISK_SOCKET), exports));
         if (!HostSystem.IS_LINUX) {
             begin(false, () -> qemu.start(null, false, Map.of(), resources));
         } else if (spec.machine().base() == null) {
@@ -121,10 +121,6 @@ final class QemuParts {
 
     private MemoryLayout memoryLayout() {
         return QemuCommand.memoryLayout(spec.machine());
-    }
-
-    private Path socket(String name) {
-        return spec.folder().resolve(name);
     }
 
     private interface Start {

@@ -18,6 +18,10 @@ public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts) {
         parts = List.copyOf(parts);
     }
 
+    Path socket(String name) {
+        return folder.resolve(name);
+    }
+
     /** The drives among its devices. */
     List<QemuPart> drives() {
         return parts.stream().filter(part -> part.drive() != null).toList();

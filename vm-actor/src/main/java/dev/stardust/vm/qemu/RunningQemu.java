@@ -79,8 +79,8 @@ final class RunningQemu {
         if (HostSystem.IS_LINUX) {
             watch = resources.add(new WriteWatch(spec.folder()));
         }
-        try (Listener forSerial = new Listener(socket(QemuCommand.SERIAL_SOCKET));
-                Listener forMonitor = new Listener(socket(QemuCommand.MONITOR_SOCKET))) {
+        try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
+                Listener forMonitor = new Listener(spec.socket(QemuCommand.MONITOR_SOCKET))) {
             QemuProcess begun = QemuProcess.start(
                     machine.name(),
                     words,
@@ -110,10 +110,6 @@ final class RunningQemu {
         }
         forwards = new PortForwards(spec, monitor);
         host.afterStart().accept(process.pid());
-    }
-
-    private Path socket(String name) {
-        return spec.folder().resolve(name);
     }
 
     private void connect(Listener forSerial, Listener forMonitor) throws IOException {

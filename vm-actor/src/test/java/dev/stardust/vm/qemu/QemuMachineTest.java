@@ -37,6 +37,8 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** With real processes of QEMU, whose guest counts. */
 class QemuMachineTest {
@@ -185,6 +187,23 @@ class QemuMachineTest {
         // The first one may still be taken back.
         done(from.resume());
         await(() -> from.memory().getU32(COUNTER) > counter, () -> "the guest stands still here");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aGuestThatIsSavedAsSoonAsItIsStartedBootsWhereItsKernelIsNot(boolean handedOver) throws Exception {
+        QemuMachine to = machine(spec("to"));
+        QemuMachine from = machine(counting("from"));
+        done(from.resume());
+        if (!handedOver) {
+            done(from.pause());
+        }
+        MachineState state = from.pauseAndSave(() -> {}, () -> {});
+        to.memory().write(0, all(from.memory()));
+        long counter = to.memory().getU32(COUNTER);
+
+        to.restoreAndResume(state);
+        await(() -> to.memory().getU32(COUNTER) > counter + 1000, () -> "the guest does not count: " + log("to"));
     }
 
     @Test
