@@ -8,6 +8,7 @@ import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.ArrivingMap;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.BitSet;
@@ -252,6 +253,6 @@ public final class DiskArrivals implements AutoCloseable {
             disks.values().forEach(disk -> disk.maps.values().forEach(DiskArrivals::close));
             disks.clear();
         });
-        loop.shutdown();
+        Daemons.finish(loop, "bringing disks");
     }
 }

@@ -99,6 +99,6 @@ public final class DiskMender implements AutoCloseable {
     /** What was asked for and is not answered is asked for again. */
     @Override
     public void close() {
-        thread.shutdown();
+        Daemons.finish(thread, "mending chunks");
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.protocol;
 
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
@@ -10,6 +11,7 @@ import org.slf4j.LoggerFactory;
 /** Threads that keep no process from ending. */
 public final class Daemons {
     private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
+    private static final long FINISH_S = 5;
 
     private Daemons() {}
 
@@ -25,6 +27,23 @@ public final class Daemons {
     /** One, for tasks in their order. */
     public static ScheduledExecutorService one(String name) {
         return Executors.newSingleThreadScheduledExecutor(named(name));
+    }
+
+    /**
+     * Ends a thread whose files the next owner takes over: waits until it has done what is due, and drops what is not. Tasks that take
+     * longer than a stop may are left to themselves.
+     */
+    public static void finish(ExecutorService thread, String what) {
+        try {
+            if (!thread.isShutdown()) {
+                thread.execute(thread::shutdownNow);
+            }
+            if (!thread.awaitTermination(FINISH_S, TimeUnit.SECONDS)) {
+                LOG.warn("{} is not over after {} s", what, FINISH_S);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     /** Has a task done again and again, also after it has failed. */

@@ -1,10 +1,10 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -20,11 +20,7 @@ final class SnapshotFiles {
     record Loaded(RegistryState state, TermIndex upTo) {}
 
     private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
-    private final ExecutorService thread = Executors.newSingleThreadExecutor(r -> {
-        Thread t = new Thread(r, "registry-snapshot");
-        t.setDaemon(true);
-        return t;
-    });
+    private final ExecutorService thread = Daemons.one("registry-snapshot");
     private Future<Long> writing;
     private long newest = RaftLog.INVALID_LOG_INDEX;
 
@@ -81,6 +77,6 @@ final class SnapshotFiles {
     }
 
     void close() {
-        thread.shutdown();
+        Daemons.finish(thread, "writing a snapshot of the registry");
     }
 }
