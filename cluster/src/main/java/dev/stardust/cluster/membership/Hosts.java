@@ -68,15 +68,19 @@ public final class Hosts {
     public <M, R> CompletionStage<R> ask(
             String hostId, String actor, Duration timeout, String what, Function<ActorRef<R>, M> message) {
         ActorSystem<?> now = system.get();
+        long askedNs = System.nanoTime();
         return whileItLives(now, asked(now, actor(hostId, actor), timeout, message))
                 .exceptionally(failure -> {
                     if (Causes.of(failure) instanceof ClusterException) {
                         throw new ClusterException(ErrorCode.TIMEOUT, what + ": " + Causes.text(failure));
                     }
                     if (Causes.of(failure) instanceof TimeoutException) {
-                        throw new ClusterException(
-                                ErrorCode.TIMEOUT,
-                                "host " + hostId + " did not answer within " + timeout.toSeconds() + " s: " + what);
+                        // Pekko says the same at once of an unknown host, and of all open questions when it ends.
+                        boolean waited = System.nanoTime() - askedNs > timeout.toNanos() / 2;
+                        String how = waited
+                                ? " did not answer within " + timeout.toSeconds() + " s: "
+                                : " cannot be reached, see 'stardust node ls': ";
+                        throw new ClusterException(ErrorCode.TIMEOUT, "host " + hostId + how + what);
                     }
                     throw new ClusterException(ErrorCode.INTERNAL, what + ": " + Causes.text(failure));
                 });

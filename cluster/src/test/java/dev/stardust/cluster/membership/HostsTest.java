@@ -46,19 +46,28 @@ final class HostsTest {
         return hosts.ask("a", "host", Duration.ofHours(1), "greeting", message).toCompletableFuture();
     }
 
-    private static void assertFails(ErrorCode code, String text, CompletableFuture<String> answer) {
+    private static void assertFails(ErrorCode code, String pattern, CompletableFuture<String> answer) {
         ClusterException why = (ClusterException)
                 assertThrows(CompletionException.class, answer::join).getCause();
         assertEquals(code, why.code());
-        assertTrue(why.getMessage().contains(text), why.getMessage());
+        assertTrue(why.getMessage().matches(".*(" + pattern + ").*"), why.getMessage());
     }
 
     @Test
     void questionsBeforeAndAfterTheEndOfTheActorSystemHaveLostTouch() {
         CompletableFuture<String> open = ask(replyTo -> "hello");
         end();
-        assertFails(ErrorCode.TIMEOUT, "", open);
+        assertFails(ErrorCode.TIMEOUT, "lost touch|cannot be reached", open);
         assertFails(ErrorCode.TIMEOUT, "lost touch", ask(replyTo -> "hello"));
+    }
+
+    @Test
+    void anUnknownHostIsNotSaidToHaveBeenWaitedFor() {
+        assertFails(
+                ErrorCode.TIMEOUT,
+                "host b cannot be reached",
+                hosts.<String, String>ask("b", "host", Duration.ofMinutes(1), "greeting", replyTo -> "hello")
+                        .toCompletableFuture());
     }
 
     @Test
