@@ -124,10 +124,7 @@ class HostsComeAndGoTest {
             operator.await("/cluster", "alive", "2");
             operator.out("node rm --force node-3");
             LocalCluster.deleteTree(third.data());
-            nodes.start(third);
-            nodes.awaitState(third, "standby", LIMIT_MS);
-            operator.at("node-3")
-                    .out("cluster join 127.0.0.1:" + nodes.member("node-1").portBase());
+            join(third);
             operator.await("/cluster", "alive", "3");
             cluster.run("web", third, 32, GUEST);
 
@@ -156,7 +153,10 @@ class HostsComeAndGoTest {
     }
 
     private Member join(String name, int ports) throws Exception {
-        Member member = nodes.add(name, "127.0.0.1", ports, command -> command);
+        return join(nodes.add(name, "127.0.0.1", ports, command -> command));
+    }
+
+    private Member join(Member member) throws Exception {
         nodes.start(member);
         nodes.awaitState(member, "standby", LIMIT_MS);
         Cli.of(nodes, member)

@@ -113,9 +113,9 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private record Look() implements Command {}
 
     /** Time to ask a worker how far a round is. */
-    private record Glance(Run run, Attempt attempt) implements Command {}
+    private record Glance(Attempt attempt) implements Command {}
 
-    private record RoundGoes(Run run, RoundSoFar round) implements Command {}
+    private record RoundGoes(String attempt, RoundSoFar round) implements Command {}
 
     private record Found(String vm, MachineReport report) implements Command {}
 
@@ -125,6 +125,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         private final String vm;
         private final String attempt;
         private final boolean source;
+        private final Set<Object> timers = new HashSet<>();
         private int mibPerSecond;
 
         Run(MigrationCore core, String vm, String attempt, boolean source) {
@@ -132,6 +133,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             this.vm = vm;
             this.attempt = attempt;
             this.source = source;
+        }
+
+        /** The key of a timer that ends with it. */
+        Object timer(String name) {
+            Object key = Map.entry(this, name);
+            timers.add(key);
+            return key;
         }
     }
 
@@ -144,7 +152,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private final Supplier<Set<String>> localVms;
     private final MigrationLimits limits;
     private final Map<String, Run> runs = new HashMap<>();
-    private final Map<Run, Set<String>> timerNames = new HashMap<>();
+
     private final ProgressBook book = new ProgressBook();
 
     private Migrations(
@@ -235,8 +243,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
         Run run = runs.get(attempt.vm());
         run.mibPerSecond = terms.mibPerSecond();
-        timers.startTimerWithFixedDelay(timerKey(run, GLANCE_TIMER), new Glance(run, attempt), GLANCE_EVERY);
-        timerNames.get(run).add(GLANCE_TIMER);
+        timers.startTimerWithFixedDelay(run.timer(GLANCE_TIMER), new Glance(attempt), GLANCE_EVERY);
         return this;
     }
 
@@ -260,12 +267,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onGlance(Glance m) {
-        worker.soFar(m.attempt()).thenAccept(round -> me.tell(new RoundGoes(m.run(), round)));
+        worker.soFar(m.attempt())
+                .thenAccept(round -> me.tell(new RoundGoes(m.attempt().id(), round)));
         return this;
     }
 
     private Behavior<Command> onRoundGoes(RoundGoes m) {
-        book.goes(m.run().attempt, m.round());
+        book.goes(m.attempt(), m.round());
         return this;
     }
 
@@ -378,7 +386,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> begin(MigrationCore core, String vm, String attempt, boolean source) {
         Run run = new Run(core, vm, attempt, source);
         runs.put(vm, run);
-        timerNames.put(run, new HashSet<>());
+
         getContext().getLog().info("VM {}: {} of migration {}", vm, source ? "source" : "target", attempt);
         return feed(run, new Event.Start());
     }
@@ -417,10 +425,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             command(run, e.command());
         } else if (effect instanceof Effect.SetTimer e) {
             timers.startSingleTimer(
-                    timerKey(run, e.name()),
-                    new CoreEvent(run, new Event.Timer(e.name())),
-                    Duration.ofMillis(e.delayMs()));
-            timerNames.get(run).add(e.name());
+                    run.timer(e.name()), new CoreEvent(run, new Event.Timer(e.name())), Duration.ofMillis(e.delayMs()));
+
         } else if (effect instanceof Effect.Report e) {
             report(run, e);
         } else if (effect instanceof Effect.RoundReport e) {
@@ -495,14 +501,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             book.ended(run.attempt, finished);
         }
         runs.remove(run.vm);
-        timerNames.remove(run).forEach(name -> timers.cancel(timerKey(run, name)));
+        run.timers.forEach(timers::cancel);
     }
 
     private void later(Run run, Event event) {
         me.tell(new CoreEvent(run, event));
-    }
-
-    private static Object timerKey(Run run, String name) {
-        return Map.entry(System.identityHashCode(run) + "/" + run.vm, name);
     }
 }

@@ -83,17 +83,12 @@ final class TargetDriver {
                 .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
     }
 
-    /** Its record is durable before the source hears of the machine; a node that starts ends a machine without one. */
     private CompletionStage<RemoteMachine> incoming(VmRecord record, WorkerCommand.PrepareIncoming command) {
-        CompletionStage<Void> saved = copies.vmHost.save(record);
-        // Only the record keeps its base on this host, and tells whose the volumes are.
-        boolean recordFirst = record.spec().memory() != null
-                || !record.spec().extras().volumes().isEmpty();
-        return (recordFirst ? saved : CompletableFuture.<Void>completedStage(null))
-                .thenCompose(begun -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
+        return copies.vmHost
+                .save(record)
+                .thenCompose(saved -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(
                         made -> copies.vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))
-                .thenCombine(saved, (machine, durable) -> machine)
                 .thenCompose(machine -> copies.takeIn(record, machine).thenApply(in -> machine));
     }
 

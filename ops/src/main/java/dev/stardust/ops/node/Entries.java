@@ -9,7 +9,6 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.ByteArrayInputStream;
@@ -141,24 +140,25 @@ record Entries(Map<String, String> values, long revision) {
      * @param own the name of this host, of which no registry may know
      */
     Entries withNamesFor(Set<String> living, Entries latest, String own) {
-        Set<String> present = new TreeSet<>(latest.picture().hosts().keySet());
-        present.addAll(living);
         Picture picture = picture();
-        Map<String, HostEntry> hosts = new TreeMap<>(picture.hosts());
-        Set<String> taken = Stream.concat(Stream.of(own), present.stream().map(picture::hostName))
+        Set<String> keepers = new TreeSet<>(living);
+        picture.hosts().keySet().stream()
+                .filter(id -> latest.values.containsKey(Kind.HOSTS.key(id))
+                        && !picture.hostName(id).equals(own))
+                .forEach(keepers::add);
+        Set<String> taken = Stream.concat(Stream.of(own), keepers.stream().map(picture::hostName))
                 .collect(Collectors.toSet());
-        hosts.replaceAll((id, host) ->
-                (present.contains(id) ? !living.contains(id) && host.name().equals(own) : taken.contains(host.name()))
-                        ? host.named(id)
-                        : host);
         Map<String, String> all = new TreeMap<>(values);
-        hosts.forEach((id, host) -> {
-            if (!host.equals(picture.hosts().get(id))) {
-                all.put(Kind.HOSTS.key(id), Kind.HOSTS.write(host));
+        Map<String, String> names = new TreeMap<>();
+        picture.hosts().forEach((id, host) -> {
+            if (keepers.contains(id) || !taken.contains(host.name())) {
+                names.put(id, host.name());
+            } else {
+                all.put(Kind.HOSTS.key(id), Kind.HOSTS.write(host.named(id)));
             }
         });
         picture.all(Kind.HOST_NAMES).forEach((name, id) -> {
-            if (!hosts.containsKey(id) || !hosts.get(id).name().equals(name)) {
+            if (!name.equals(names.get(id))) {
                 all.remove(Kind.HOST_NAMES.key(name));
             }
         });
@@ -181,9 +181,9 @@ record Entries(Map<String, String> values, long revision) {
      * @param old whether it is of a backup, which cannot tell where a VM has ended
      */
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
-        Map<String, String> next = new TreeMap<>(values);
-        next.keySet()
-                .removeIf(key -> old && isOf(key, List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS)));
+        Map<String, String> next = without(
+                        key -> old && isOf(key, List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS)))
+                .values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));

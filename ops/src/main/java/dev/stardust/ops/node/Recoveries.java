@@ -169,10 +169,12 @@ final class Recoveries implements AutoCloseable {
         }
         Map<String, String> others = peers.others(Picture.of(seat.state()));
         boolean knowsBetter = isLater(seat.state().revision(), self.generation(), source);
-        peers.others(Entries.of(source).picture())
+        Entries saved = Entries.of(source);
+        Picture savedPicture = saved.picture();
+        peers.others(savedPicture)
                 .forEach((id, address) -> others.merge(id, address, (own, then) -> knowsBetter ? own : then));
         List<Peers.Peer> living = peers.answering(others);
-        requireNoOlder(others, living, Entries.of(source).picture());
+        requireNoOlder(others, living, savedPicture);
         if (request.backup() == null) {
             requireNoMajority(living);
         }
@@ -185,13 +187,10 @@ final class Recoveries implements AutoCloseable {
                 : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
+        long generation = ahead.map(peer -> peer.standing().generation()).orElse(self.generation());
         Entries entries = request.backup() == null
                 ? newest
-                : restored(
-                        source,
-                        newest,
-                        ahead.map(peer -> peer.standing().generation()).orElse(self.generation()),
-                        hosts);
+                : restored(saved, newest, isLater(newest.revision(), generation, source), hosts);
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             refound(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
@@ -207,10 +206,9 @@ final class Recoveries implements AutoCloseable {
     }
 
     /** A registry that is older than the backup, or damaged, tells of no removal. */
-    private Entries restored(Clusters.Backup backup, Entries newest, long generation, Set<String> living) {
-        Entries old = Entries.of(backup);
+    private Entries restored(Entries old, Entries newest, boolean isLater, Set<String> living) {
         Entries all = old.withVmsOf(newest);
-        return isLater(newest.revision(), generation, backup)
+        return isLater
                 ? all.withoutRulesOfRemoved(newest).withUpkeepOf(newest).withNamesFor(living, newest, settings.name())
                 : all.withNamesFor(living, old, settings.name());
     }
