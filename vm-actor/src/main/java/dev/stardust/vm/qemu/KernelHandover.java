@@ -4,17 +4,20 @@ import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The first moments of a guest that is started from a kernel: its firmware reads that from QEMU, piece by piece. No state has those
  * pieces, and a QEMU that takes a state has no kernel, so a guest that is saved before they are over would never boot there.
  */
 final class KernelHandover {
-    /** They take a fraction of a second. A guest that looks like firmware after so long is a kernel that lives that way. */
-    private static final long LONGEST_MS = 20_000;
+    private static final Logger LOG = LoggerFactory.getLogger(KernelHandover.class);
+
+    /** They take a fraction of a second. This is less than any who asks a worker waits for it. */
+    private static final long LONGEST_S = 10;
 
     private static final long LOOK_MS = 5;
     private static final long COMMAND_MS = 10_000;
@@ -27,12 +30,19 @@ final class KernelHandover {
     private KernelHandover() {}
 
     /** Returns when they are over for a guest that runs; at once for one that was not started from a kernel. */
-    static void await(MachineSpec machine, Monitor monitor, LongSupplier uptimeMs) {
+    static void await(MachineSpec machine, Monitor monitor) {
         if (machine.boot() == null || machine.boot().protocol() == BootSpec.Protocol.BIOS) {
             return;
         }
-        while (uptimeMs.getAsLong() < LONGEST_MS
-                && isFirmware(monitor.tell("info registers", COMMAND_MS), machine.memoryMib())) {
+        long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(LONGEST_S);
+        while (isFirmware(monitor.tell("info registers", COMMAND_MS), machine.memoryMib())) {
+            if (System.nanoTime() - endNs > 0) {
+                LOG.warn(
+                        "VM {} seems to be in its firmware after {} s: if it hangs once it is moved or restored, stop and start it",
+                        machine.name(),
+                        LONGEST_S);
+                return;
+            }
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(LOOK_MS));
         }
     }

@@ -46,7 +46,7 @@ public final class QemuMachine implements LocalMachine {
 
     // Of operations.
     private WriteLog dirty;
-    private boolean hasStopped;
+    private boolean hasKernel;
 
     /** What was saved since the guest stood still: QEMU tells its state once only until it has gone on. */
     private MachineState saved;
@@ -204,7 +204,8 @@ public final class QemuMachine implements LocalMachine {
     }
 
     private void saveRunning(Runnable paused, Runnable meanwhile) {
-        readyToStop();
+        awaitKernel();
+        parts.patience().answerAtOnce();
         stopped = new CompletableFuture<>();
         moves = true;
         try {
@@ -227,6 +228,7 @@ public final class QemuMachine implements LocalMachine {
     @Override
     public void startDirtyLog() {
         life.operate("log the writes of", () -> {
+            awaitKernel();
             forgetWrites();
             dirty = parts.logWrites();
         });
@@ -281,19 +283,18 @@ public final class QemuMachine implements LocalMachine {
         if (!life.mustPause()) {
             return;
         }
-        readyToStop();
+        awaitKernel();
+        parts.patience().answerAtOnce();
         command("stop");
         standsStill();
     }
 
-    /** Whatever stands still may be saved. */
-    private void readyToStop() {
-        if (!hasStopped) {
-            KernelHandover.await(
-                    spec.machine(), parts.monitor(), () -> life.status().uptimeMs());
-            hasStopped = true;
+    /** Before a guest that runs is stopped, since it may be saved then; and before it is copied, lest its kernel go in the pause. */
+    private void awaitKernel() {
+        if (!hasKernel && life.running()) {
+            KernelHandover.await(spec.machine(), parts.monitor());
+            hasKernel = true;
         }
-        parts.patience().answerAtOnce();
     }
 
     private void standsStill() {

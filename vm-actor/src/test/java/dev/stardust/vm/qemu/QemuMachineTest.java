@@ -207,6 +207,14 @@ class QemuMachineTest {
     }
 
     @Test
+    void aGuestThatIsCopiedAsSoonAsItIsStartedHasItsKernelBeforeTheFirstRound() throws Exception {
+        QemuMachine machine = machine(counting("a"));
+        done(machine.resume());
+        machine.startDirtyLog();
+        assertNotEquals(0, machine.memory().getU32(0x10_0000));
+    }
+
+    @Test
     void aGuestThatStandsStillIsSavedAgainAndAfterItWentOnAsItIsThen() throws Exception {
         QemuMachine from = running("from");
         done(from.pause());
