@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Brings the chunks of disks that machines of this host read already, and notes in their extent maps where they lie. What does not
- * come is tried again for as long as the disk is there. For any thread; nothing blocks the caller.
+ * come is tried again for as long as the disk is there. For any thread; nothing but closing blocks the caller.
  */
 public final class DiskArrivals implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskArrivals.class);

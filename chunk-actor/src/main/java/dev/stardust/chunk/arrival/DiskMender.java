@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Mends chunks that readers of disks have found damaged: each is set aside, brought again from a copy, and its new place told by a
- * {@link MendNote}. For any thread; nothing blocks the caller.
+ * {@link MendNote}. For any thread; nothing but closing blocks the caller.
  */
 public final class DiskMender implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskMender.class);

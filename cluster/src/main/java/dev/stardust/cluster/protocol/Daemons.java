@@ -30,8 +30,8 @@ public final class Daemons {
     }
 
     /**
-     * Ends a thread whose files the next owner takes over: waits until it has done what is due, and drops what is not. Tasks that take
-     * longer than a stop may are left to themselves.
+     * Ends a thread whose files the next owner takes over: waits until it has done what is due, and drops what is not. After
+     * {@value #FINISH_S} s it waits no longer. For one caller at a time.
      */
     public static void finish(ExecutorService thread, String what) {
         try {

@@ -152,7 +152,6 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private final Supplier<Set<String>> localVms;
     private final MigrationLimits limits;
     private final Map<String, Run> runs = new HashMap<>();
-
     private final ProgressBook book = new ProgressBook();
 
     private Migrations(
@@ -386,7 +385,6 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> begin(MigrationCore core, String vm, String attempt, boolean source) {
         Run run = new Run(core, vm, attempt, source);
         runs.put(vm, run);
-
         getContext().getLog().info("VM {}: {} of migration {}", vm, source ? "source" : "target", attempt);
         return feed(run, new Event.Start());
     }
@@ -426,7 +424,6 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         } else if (effect instanceof Effect.SetTimer e) {
             timers.startSingleTimer(
                     run.timer(e.name()), new CoreEvent(run, new Event.Timer(e.name())), Duration.ofMillis(e.delayMs()));
-
         } else if (effect instanceof Effect.Report e) {
             report(run, e);
         } else if (effect instanceof Effect.RoundReport e) {

@@ -307,6 +307,6 @@ public final class LeftMemories implements AutoCloseable {
     /** Looks after them no more. */
     @Override
     public void close() {
-        Daemons.finish(tidier, "deleting the memory of VMs that have moved");
+        tidier.shutdown();
     }
 }
