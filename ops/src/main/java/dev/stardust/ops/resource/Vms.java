@@ -122,8 +122,14 @@ public final class Vms {
      * A VM and what it is made of, in one object.
      *
      * @param remove true if it is removed once it has ended; else missing
+     * @param id tells the VM from earlier VMs of its name; missing if an older version created the VM
      */
-    public record Details(@JsonUnwrapped Vm vm, @JsonUnwrapped Made made, Boolean remove) {
+    public record Details(@JsonUnwrapped Vm vm, @JsonUnwrapped Made made, Boolean remove, String id) {
+        /** Details without an id. */
+        public Details(Vm vm, Made made, Boolean remove) {
+            this(vm, made, remove, null);
+        }
+
         /** Of one that stays. */
         public Details(Vm vm, Made made) {
             this(vm, made, null);

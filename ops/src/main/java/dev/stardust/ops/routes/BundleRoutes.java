@@ -306,7 +306,7 @@ final class BundleRoutes {
                         BundleContents contents = contents(file, request.key());
                         PackedVm packed = contents.vm();
                         if (!packed.vm().boot().files().isEmpty()) {
-                            picture.requireLevel(HostEntry.LEVEL);
+                            picture.requireLevel(HostEntry.HANDOVER_LEVEL);
                         }
                         PackedVm vm =
                                 withSecrets(goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());

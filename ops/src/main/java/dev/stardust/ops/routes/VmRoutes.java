@@ -99,7 +99,8 @@ final class VmRoutes {
                 return new Details(
                         described,
                         made(picture, picture.vms().get(vm).spec(), described.hypervisor()),
-                        picture.vms().get(vm).passing());
+                        picture.vms().get(vm).passing(),
+                        picture.vms().get(vm).spec().id());
             });
         });
     }

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
@@ -32,9 +33,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
-/** What a deployment asks of the registry and of the hosts. Pure: the same picture gives the same plan. */
+/** What a deployment asks of the registry and of the hosts. The same picture gives the same plan, apart from the ids of new VMs. */
 public final class DeploymentPlan {
     /** The epoch of a VM's first placement. */
     private static final long FIRST_EPOCH = 1;
@@ -60,6 +62,11 @@ public final class DeploymentPlan {
     record Step(VmChange change, VmEntry entry, VmEntry before, Placement place) {
         String vm() {
             return change.vm();
+        }
+
+        /** The spec without the id of a new VM, which differs each time that the VM is planned. */
+        private ResolvedSpec repeatableSpec() {
+            return before == null ? entry.spec().withId(null) : entry.spec();
         }
 
         private boolean rewrites() {
@@ -111,7 +118,10 @@ public final class DeploymentPlan {
     public static DeploymentPlan of(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
         DeploymentPlan plan = new DeploymentPlan(picture, deployment, wanted, options);
         plan.requireKnown(options.freshDisks());
-        List<Step> unplaced = plan.volumes.vms().stream().map(plan::step).toList();
+        List<Step> unplaced = plan.volumes.vms().stream()
+                .map(plan::identified)
+                .map(plan::step)
+                .toList();
         plan.place(unplaced);
         plan.addGone();
         plan.requireQuota();
@@ -155,8 +165,8 @@ public final class DeploymentPlan {
     /** Names what is done: the same for plans of one file that do the same to the same VMs. */
     public String id() {
         String told = steps.stream()
-                .map(step -> Json.write(
-                        List.of(step.change(), step.entry().spec(), step.entry().ruled())))
+                .map(step -> Json.write(List.of(
+                        step.change(), step.repeatableSpec(), step.entry().ruled())))
                 .collect(Collectors.joining());
         Revision file = options.revision();
         String asked = file == null ? "" : Json.write(Arrays.asList(file.packed(), file.prune(), file.freshDisks()));
@@ -176,6 +186,18 @@ public final class DeploymentPlan {
                     ErrorCode.USAGE,
                     "a fresh disk is asked for " + String.join(", ", unknown) + ", which the file does not have");
         }
+    }
+
+    /** An existing VM keeps its id. A new VM gets none while older nodes run, because they would drop it. */
+    private VmEntry identified(VmEntry wanted) {
+        VmEntry before = picture.vms().get(wanted.spec().name());
+        String id = null;
+        if (before != null) {
+            id = before.spec().id();
+        } else if (picture.allHaveLevel(HostEntry.IDENTITY_LEVEL)) {
+            id = UUID.randomUUID().toString().replace("-", "");
+        }
+        return wanted.with(wanted.spec().withId(id));
     }
 
     /** What is to be done for a VM of the file; a new one has no place yet. */

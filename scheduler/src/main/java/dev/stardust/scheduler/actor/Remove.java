@@ -51,7 +51,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     CompletionStage<Void> gone =
                             alive ? letGo(hosts, place.host(), entry) : CompletableFuture.completedFuture(null);
-                    return gone.thenCompose(done -> forget(catalog, place));
+                    return gone.thenCompose(done -> forget(catalog, place, entry));
                 });
     }
 
@@ -106,12 +106,15 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
         });
     }
 
-    private CompletionStage<Void> forget(Catalog catalog, Placement place) {
+    private CompletionStage<Void> forget(Catalog catalog, Placement place, VmEntry entry) {
         return catalog.change("removing VM " + vm, picture -> {
             if (!place.equals(picture.placements().get(vm))) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " was moved meanwhile: try again");
             }
-            return new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, vm)), forgetting(vm), null);
+            // Somebody else may have removed the VM meanwhile, and created another of its name.
+            boolean same = picture.vms().get(vm).spec().isSameVm(entry.spec());
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.PLACEMENTS, vm)), same ? forgetting(vm) : List.of(), null);
         });
     }
 

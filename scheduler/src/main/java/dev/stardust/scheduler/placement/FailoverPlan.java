@@ -131,19 +131,11 @@ public final class FailoverPlan {
                             died + "its images and the copies of its volumes")
                     : new Step(vm, from, "", entry, died + "its images");
         }
-        String latest = entry.at();
-        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
-        while (latest != null && all.containsKey(latest) && all.get(latest).part() != null) {
-            latest = all.get(latest).parent();
-        }
-        // By its own line of them: one of before its file changed would undo that, one of an earlier VM of its name is
-        // another's.
-        SnapshotEntry kept = latest == null ? null : all.get(latest);
-        if (kept == null
-                || !kept.spec().name().equals(vm)
-                || !names(kept.spec()).equals(names(entry.spec()))) {
+        String latest = snapshotOf(picture, vm).orElse(null);
+        if (latest == null) {
             return waits(vm, from, "it has no snapshot since it was made or changed");
         }
+        SnapshotEntry kept = picture.all(Kind.SNAPSHOTS).get(latest);
         long lostMin =
                 Math.max(0, Duration.between(Instant.parse(kept.made()), now).toMinutes()) + 1;
         return new Step(
@@ -152,6 +144,25 @@ public final class FailoverPlan {
                 "",
                 entry.back(onCopies(kept.back(latest), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
+    }
+
+    /** Returns the snapshot that a VM restarts from if its host dies; empty if it has none or does not restart from one. */
+    public static Optional<String> snapshotOf(Picture picture, String vm) {
+        VmEntry entry = picture.vms().get(vm);
+        if (entry == null || !entry.failsOver() || entry.ruled().from() != Rules.Origin.SNAPSHOT) {
+            return Optional.empty();
+        }
+        // Only the VM's own ancestry counts: a snapshot from before its file changed would undo that change.
+        String latest = entry.at();
+        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
+        while (latest != null && all.containsKey(latest) && all.get(latest).part() != null) {
+            latest = all.get(latest).parent();
+        }
+        SnapshotEntry kept = latest == null ? null : all.get(latest);
+        boolean fits = kept != null
+                && kept.spec().name().equals(vm)
+                && names(kept.spec()).equals(names(entry.spec()));
+        return fits ? Optional.of(latest) : Optional.empty();
     }
 
     private static List<String> names(ResolvedSpec vm) {

@@ -2,6 +2,8 @@ package dev.stardust.scheduler.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -100,6 +102,39 @@ final class DeploymentPlanTest {
         assertEquals(
                 List.of(259, 259),
                 HostView.of(after).stream().map(h -> h.usedMib()).toList());
+    }
+
+    private static RegistryState currentHost() {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        return with(
+                Kind.HOSTS.put("new", new HostEntry("new", address, 1024, 2, null, false, 2, true, HostEntry.LEVEL)),
+                Kind.ALIVE.put("new", "boot"));
+    }
+
+    private static String firstVmId(DeploymentPlan plan) {
+        return plan.steps().get(0).entry().spec().id();
+    }
+
+    @Test
+    void aNewVmGetsAnIdOfItsOwnAndKeepsItThroughChanges() {
+        RegistryState empty = currentHost();
+        DeploymentPlan first = plan(Picture.of(empty), "d", List.of(vm("x", 256)));
+        VmEntry copy = first.steps().get(0).entry();
+        DeploymentPlan again = plan(Picture.of(empty), "d", List.of(copy));
+        assertTrue(firstVmId(first).matches("[0-9a-f]{32}"));
+        assertNotEquals(firstVmId(first), firstVmId(again));
+        assertEquals(first.id(), again.id(), "a stored plan can still be applied");
+
+        Picture deployed = Picture.of(empty.apply(TERM, 2, txn("r1", first)).state());
+        assertEquals(
+                VmChange.Kind.SAME,
+                plan(deployed, "d", List.of(vm("x", 256))).changes().get(0).kind());
+        assertEquals(firstVmId(first), firstVmId(plan(deployed, "d", List.of(vm("x", 512)))));
+    }
+
+    @Test
+    void aNewVmGetsNoIdWhileAnOlderNodeRuns() {
+        assertNull(firstVmId(plan(picture(currentHost(), "old"), "d", List.of(vm("x", 256)))));
     }
 
     private static RegistryState with(Op... ops) {

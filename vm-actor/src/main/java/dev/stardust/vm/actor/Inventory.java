@@ -105,12 +105,18 @@ public final class Inventory {
         records.forEach((vm, record) -> {
             Placement known = picture.placements().get(vm);
             when.add(picture.unchanged(Kind.PLACEMENTS, vm));
-            if (record.state() == VmState.INCOMING || new Placement(self, record.epoch()).equals(known)) {
+            // The VM was removed and created again after the backup was taken.
+            boolean namesake = record.spec().id() != null
+                    && picture.find(Kind.VMS, vm)
+                            .filter(entry -> !entry.spec().isSameVm(record.spec()))
+                            .isPresent();
+            if (record.state() == VmState.INCOMING
+                    || (!namesake && new Placement(self, record.epoch()).equals(known))) {
                 return;
             }
             if (isOwn(self, record, picture)) {
                 then.add(Kind.PLACEMENTS.put(vm, new Placement(self, record.epoch())));
-                if (known == null || known.epoch() > record.epoch()) {
+                if (known == null || namesake || known.epoch() > record.epoch()) {
                     then.add(Kind.VMS.put(vm, new VmEntry(record.spec(), "", "", null, null)));
                 }
                 record.spec()

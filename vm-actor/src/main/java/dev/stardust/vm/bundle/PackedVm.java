@@ -137,7 +137,9 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 null,
                 disksAlone ? Hypervisor.AUTO : vm.hypervisor(),
                 vm.linux(),
-                vm.workload() == null ? null : vm.workload().withSecrets(nameless(vm.workload())));
+                vm.workload() == null ? null : vm.workload().withSecrets(nameless(vm.workload())),
+                null,
+                vm.id());
     }
 
     private static Map<String, String> nameless(Workload workload) {
@@ -218,6 +220,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         require(vm.memoryMib() >= LEAST_MIB && vm.memoryMib() <= MemoryLayout.MOST_MIB);
         require(vm.cpus().count() > 0 && vm.cpus().count() <= MOST_CPUS);
         require(vm.linux() == null || !vm.disks().isEmpty());
+        require(vm.id() == null || vm.id().matches("[0-9a-f]{32}"));
         require(HOST_NAME.matcher(vm.hostName()).matches());
         require(vm.patienceS() >= 0 && vm.patienceS() <= MOST_WAIT_S);
         HealthCheck health = vm.workload() == null ? null : vm.workload().health();

@@ -41,8 +41,11 @@ public record HostEntry(
     /** Of nodes that also know full disks, kernels that came in bundles, and guests that run ahead of a migration's commit. */
     public static final int HANDOVER_LEVEL = 2;
 
+    /** Of nodes that also keep the ids of VMs and the protection of snapshots. */
+    public static final int IDENTITY_LEVEL = 3;
+
     /** Of this version. */
-    public static final int LEVEL = HANDOVER_LEVEL;
+    public static final int LEVEL = IDENTITY_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

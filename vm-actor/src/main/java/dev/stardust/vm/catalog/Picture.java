@@ -218,6 +218,11 @@ public final class Picture {
         return find(Kind.HOSTS, host).filter(entry -> entry.level() >= level).isPresent();
     }
 
+    /** Whether the nodes of all living hosts have at least that {@link HostEntry#level}. */
+    public boolean allHaveLevel(int level) {
+        return living().stream().allMatch(host -> hasLevel(host, level));
+    }
+
     /** Refuses what an older node would not know of, and undo. */
     public void requireUpgraded() {
         requireLevel(HostEntry.UPKEEP_LEVEL);

@@ -19,6 +19,7 @@ import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Collectors;
 
 /**
@@ -41,6 +42,8 @@ import java.util.stream.Collectors;
  * @param linux the Linux of the image that it starts, or null for what {@code boot} says
  * @param workload what runs in its guest, or null
  * @param itself true if it goes on as the very VM that was saved, and not as a copy of it; else null
+ * @param id 32 hex digits that tell this VM from its copies and from other VMs of the same name; null before the VM is
+ *     placed, and for a VM that was created while the cluster had nodes of an older version
  */
 public record ResolvedSpec(
         String name,
@@ -58,7 +61,8 @@ public record ResolvedSpec(
         Hypervisor hypervisor,
         ImageLinux linux,
         Workload workload,
-        Boolean itself) {
+        Boolean itself,
+        String id) {
     /** Begins what is the base of a VM that was spared its boot; no base of a user is called so. */
     private static final String BOOT = "boot:";
 
@@ -67,6 +71,44 @@ public record ResolvedSpec(
         disks = List.copyOf(disks);
         networks = networks == null ? List.of() : List.copyOf(networks);
         extras = extras == null ? Extras.NONE : extras;
+    }
+
+    /** A spec without an id. */
+    public ResolvedSpec(
+            String name,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            List<Disk> disks,
+            List<Nic> networks,
+            Extras extras,
+            String base,
+            String memory,
+            String state,
+            boolean strict,
+            String spread,
+            Hypervisor hypervisor,
+            ImageLinux linux,
+            Workload workload,
+            Boolean itself) {
+        this(
+                name,
+                memoryMib,
+                cpus,
+                boot,
+                disks,
+                networks,
+                extras,
+                base,
+                memory,
+                state,
+                strict,
+                spread,
+                hypervisor,
+                linux,
+                workload,
+                itself,
+                null);
     }
 
     /** One that is not itself as it was saved. */
@@ -261,7 +303,8 @@ public record ResolvedSpec(
                 otherHypervisor,
                 linux,
                 workload,
-                itself);
+                itself,
+                id);
     }
 
     /** The same with other disks, and the Linux and command that go with them. */
@@ -282,7 +325,8 @@ public record ResolvedSpec(
                 hypervisor,
                 otherLinux,
                 otherWorkload,
-                itself);
+                itself,
+                id);
     }
 
     /**
@@ -409,7 +453,8 @@ public record ResolvedSpec(
                 hypervisor,
                 linux,
                 workload,
-                self);
+                self,
+                id);
     }
 
     /** The same that starts that. */
@@ -430,7 +475,8 @@ public record ResolvedSpec(
                 hypervisor,
                 linux,
                 workload,
-                itself);
+                itself,
+                id);
     }
 
     /** The same with networks as a host has made them, addresses and all. */
@@ -531,6 +577,45 @@ public record ResolvedSpec(
     /** The same with these folders of its host. */
     public ResolvedSpec withFolders(List<FolderMount> folders) {
         return with(networks, new Extras(extras.devices(), extras.volumes(), folders), hypervisor);
+    }
+
+    /** Returns this spec with another id, or without one if {@code newId} is null. */
+    public ResolvedSpec withId(String newId) {
+        return new ResolvedSpec(
+                name,
+                memoryMib,
+                cpus,
+                boot,
+                disks,
+                networks,
+                extras,
+                base,
+                memory,
+                state,
+                strict,
+                spread,
+                hypervisor,
+                linux,
+                workload,
+                itself,
+                newId);
+    }
+
+    /** Whether both specs describe the same VM, and not just two VMs of one name. */
+    public boolean isSameVm(ResolvedSpec other) {
+        return name.equals(other.name) && Objects.equals(id, other.id);
+    }
+
+    /** Returns this saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses of {@code vm}. */
+    ResolvedSpec restoredInto(ResolvedSpec vm) {
+        if (isSameVm(vm)) {
+            return this;
+        }
+        List<Nic> unaddressed = networks.stream()
+                .map(nic -> new Nic(nic.bridge(), null, nic.mtu(), nic.limitMbits(), nic.ports(), null))
+                .toList();
+        return SpecChange.keepingAddresses(vm, starting(name, disks, unaddressed, base, memory, state, null))
+                .withId(vm.id);
     }
 
     /** The same by another name. */

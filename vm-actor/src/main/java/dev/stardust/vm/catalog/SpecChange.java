@@ -117,7 +117,7 @@ public final class SpecChange {
 
     /** How large a volume is, is its own matter: it grows only while no VM has it. */
     private static JsonNode compared(ResolvedSpec spec) {
-        ResolvedSpec wanted = spec.asWanted();
+        ResolvedSpec wanted = spec.asWanted().withId(null);
         return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream()
                 .map(volume -> volume.sized(0))
                 .toList()));

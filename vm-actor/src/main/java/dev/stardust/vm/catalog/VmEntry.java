@@ -103,7 +103,8 @@ public record VmEntry(
     /** The same back at a snapshot. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
         ResolvedSpec made = first == null ? spec : first;
-        return new VmEntry(other, deployment, host, asked, command, labels, passing, snapshot, made, snapshots, rules);
+        ResolvedSpec own = other.restoredInto(spec);
+        return new VmEntry(own, deployment, host, asked, command, labels, passing, snapshot, made, snapshots, rules);
     }
 
     /** The same as it was made. */
