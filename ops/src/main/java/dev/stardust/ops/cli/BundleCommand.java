@@ -45,7 +45,7 @@ final class BundleCommand {
 
         @Override
         public final Integer call() throws IOException {
-            try (BundleFile bundle = BundleFile.open(file)) {
+            try (BundleFile bundle = BundleRun.open(file)) {
                 Path known = signers == null ? DataFolder.defaultPath().resolve(Signer.TRUSTED) : signers;
                 Signer signer = bundle.signerOf(Signer.read(known));
                 BundleContents contents =

@@ -6,7 +6,6 @@ import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.vm.bundle.BundleFile;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiFunction;
@@ -67,7 +66,7 @@ final class BundleRun {
     /** The first such plan may be the job's last word. */
     private void tellEarly(Plan soFar) {
         if (soFar.vms() != null && ++seenRunning == 2) {
-            System.err.println("stardust: its VM runs; the rest of " + shown + " is still being read");
+            CliContext.current().err().println("stardust: its VM runs; the rest of " + shown + " is still being read");
         }
     }
 
@@ -90,15 +89,18 @@ final class BundleRun {
             return use.apply(at, checked);
         };
         // A node checks all of it anyway; to do so here first pays only where the file is to be sent.
-        Optional<String> there = !BundleFile.isOnWeb(file) && BundleFile.seemsPlain(Path.of(file))
-                ? Upload.inPlace(client, Path.of(file))
+        Optional<String> there = !BundleFile.isOnWeb(file)
+                        && BundleFile.seemsPlain(CliContext.current().path(file))
+                ? Upload.inPlace(client, CliContext.current().path(file))
                 : Optional.empty();
         if (there.isPresent()) {
             shown = file;
             return ask.apply(there.get());
         }
         look(file);
-        return BundleFile.isOnWeb(file) ? ask.apply(file) : Upload.to(client, Path.of(file), null, ask);
+        return BundleFile.isOnWeb(file)
+                ? ask.apply(file)
+                : Upload.to(client, CliContext.current().path(file), null, ask);
     }
 
     /** What is wrong with a file is found before anything is done for it; its password is asked for once. */
@@ -106,15 +108,24 @@ final class BundleRun {
         if (shown != null) {
             return;
         }
-        if (!BundleFile.isOnWeb(file) && !Files.isRegularFile(Path.of(file))) {
+        if (!BundleFile.isOnWeb(file)
+                && !Files.isRegularFile(CliContext.current().path(file))) {
             throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
         }
-        try (BundleFile bundle = BundleFile.open(file)) {
+        try (BundleFile bundle = open(file)) {
             shown = bundle.toString();
             key = bundle.isEncrypted() ? bundle.key(password.read(shown)).hex() : null;
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, e.getMessage());
         }
+    }
+
+    /** Opens a bundle by the path or URL that the user typed. */
+    static BundleFile open(String file) throws IOException {
+        return BundleFile.open(
+                BundleFile.isOnWeb(file)
+                        ? file
+                        : CliContext.current().path(file).toString());
     }
 
     private static void tell(String file, Checked checked) {
@@ -123,8 +134,9 @@ final class BundleRun {
                 : checked.known() == null
                         ? "signed by " + checked.signer() + ", whom the node does not know"
                         : "signed by " + Printable.of(checked.known());
-        System.err.println("stardust: " + file + ": " + by);
-        checked.notes().forEach(note -> System.err.println("stardust: " + file + ": " + Printable.of(note)));
-        System.err.flush();
+        CliContext.current().err().println("stardust: " + file + ": " + by);
+        checked.notes()
+                .forEach(note -> CliContext.current().err().println("stardust: " + file + ": " + Printable.of(note)));
+        CliContext.current().err().flush();
     }
 }

@@ -99,7 +99,9 @@ final class ClusterCareCommands {
             }
             Clusters.Backup backup = node.client().ask(Clusters.BACKUP, null);
             write(file, backup);
-            System.out.println(file + ": revision " + backup.revision() + " of cluster " + backup.cluster());
+            CliContext.current()
+                    .out()
+                    .println(file + ": revision " + backup.revision() + " of cluster " + backup.cluster());
             return 0;
         }
 
@@ -146,18 +148,24 @@ final class ClusterCareCommands {
         int refound(Clusters.Backup backup) throws IOException {
             ApiClient client = node.client();
             Clusters.Recovery plan = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(false, backup), "");
-            System.out.println("a new registry is made from " + (backup == null ? "that of " : "") + plan.from()
-                    + ", for " + String.join(", ", plan.hosts()));
-            System.out.println(
-                    backup == null
-                            ? "lost: the last changes, if only hosts that are away had heard of them"
-                            : LOST_TO_A_BACKUP);
+            CliContext.current()
+                    .out()
+                    .println("a new registry is made from " + (backup == null ? "that of " : "") + plan.from()
+                            + ", for " + String.join(", ", plan.hosts()));
+            CliContext.current()
+                    .out()
+                    .println(
+                            backup == null
+                                    ? "lost: the last changes, if only hosts that are away had heard of them"
+                                    : LOST_TO_A_BACKUP);
             if (!plan.away().isEmpty()) {
-                System.out.println("dead from then on: " + String.join(", ", plan.away())
-                        + "; BE SURE THAT THESE ARE OFF, or VMs may run twice");
+                CliContext.current()
+                        .out()
+                        .println("dead from then on: " + String.join(", ", plan.away())
+                                + "; BE SURE THAT THESE ARE OFF, or VMs may run twice");
             }
-            plan.vms().forEach(vm -> System.out.println("on a dead host: VM " + vm));
-            plan.volumes().forEach(volume -> System.out.println("on a dead host: volume " + volume));
+            plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
+            plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
             if (dryRun) {
                 return 0;
             }
@@ -165,8 +173,12 @@ final class ClusterCareCommands {
                 throw new CliException(CliException.REFUSED, "nothing was done: --yes goes on without asking");
             }
             Clusters.Recovery made = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(true, backup), "");
-            System.out.println("the cluster is back"
-                    + (made.away().isEmpty() ? "" : "; 'stardust node rm' gives up the hosts that will not be"));
+            CliContext.current()
+                    .out()
+                    .println("the cluster is back"
+                            + (made.away().isEmpty()
+                                    ? ""
+                                    : "; 'stardust node rm' gives up the hosts that will not be"));
             return 0;
         }
     }
@@ -219,9 +231,13 @@ final class ClusterCareCommands {
             if (!dryRun) {
                 Backup.write(pending, backup);
             }
-            System.out.println("the node of " + data + (dryRun ? " would restore" : " restores") + " the backup of "
-                    + backup.made() + " at its next start, for the whole cluster");
-            System.out.println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto call that off, delete " + pending));
+            CliContext.current()
+                    .out()
+                    .println("the node of " + data + (dryRun ? " would restore" : " restores") + " the backup of "
+                            + backup.made() + " at its next start, for the whole cluster");
+            CliContext.current()
+                    .out()
+                    .println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto call that off, delete " + pending));
             return 0;
         }
 

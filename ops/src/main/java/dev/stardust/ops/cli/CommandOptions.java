@@ -56,7 +56,8 @@ final class CommandOptions {
 
     /** Adds the fields that the API has for these. */
     void addTo(Map<String, Object> order) {
-        Map<String, String> environment = environment(variables, files, System.getenv());
+        Map<String, String> environment =
+                environment(variables, files, CliContext.current().environment());
         if (!environment.isEmpty()) {
             order.put("env", environment);
         }

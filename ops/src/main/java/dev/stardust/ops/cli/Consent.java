@@ -11,9 +11,11 @@ final class Consent {
 
     /** No answer is no. */
     static boolean isGiven(String question) throws IOException {
-        System.err.print(question + " [y/N] ");
-        System.err.flush();
-        String answer = new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset())).readLine();
+        CliContext.current().err().print(question + " [y/N] ");
+        CliContext.current().err().flush();
+        String answer = new BufferedReader(
+                        new InputStreamReader(CliContext.current().in(), Charset.defaultCharset()))
+                .readLine();
         return answer != null && answer.strip().matches("(?i)y|yes");
     }
 }

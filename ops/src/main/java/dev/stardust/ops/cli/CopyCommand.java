@@ -7,9 +7,6 @@ import dev.stardust.ops.copy.Copy;
 import dev.stardust.ops.copy.LocalAgent;
 import dev.stardust.ops.copy.Source;
 import dev.stardust.ops.copy.Target;
-import java.io.FileDescriptor;
-import java.io.FileInputStream;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -148,21 +145,21 @@ final class CopyCommand implements Callable<Integer> {
     private static String nameOf(String path) {
         Path name = Path.of(path).getFileName();
         if (name != null && name.toString().equals("..")) {
-            name = Path.of(path).toAbsolutePath().normalize().getFileName();
+            name = CliContext.current().path(path).toAbsolutePath().normalize().getFileName();
         }
         return name == null ? "" : name.toString();
     }
 
     private Source source(ApiClient client, End from, Target there) throws IOException {
         if (from.isStream()) {
-            return ContentSource.of(new FileInputStream(FileDescriptor.in), there);
+            return ContentSource.of(CliContext.current().in(), there);
         }
         boolean followed = follow || from.path().endsWith("/") || from.path().endsWith("/.");
         if (from.vm() != null) {
             return AgentCommand.source(
                     GuestProgram.start(client, from.vm(), AgentCommand.packing(from.path(), followed)));
         }
-        Path file = Path.of(from.path());
+        Path file = CliContext.current().path(from.path());
         // What a shell puts in the place of <(command) is a link to a pipe.
         if (Files.exists(file)
                 && Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
@@ -174,12 +171,14 @@ final class CopyCommand implements Callable<Integer> {
 
     private Target target(ApiClient client, End to) throws IOException {
         if (to.isStream()) {
-            return new ContentTarget(new FileOutputStream(FileDescriptor.out), archive);
+            return new ContentTarget(CliContext.current().rawOut(), archive);
         }
         return AgentCommand.target(
                 to.vm() != null
                         ? GuestProgram.start(client, to.vm(), AgentCommand.unpacking(to.path()))
-                        : LocalAgent.start(AgentCommand.unpacking(
-                                Path.of(to.path()).toAbsolutePath().toString())));
+                        : LocalAgent.start(AgentCommand.unpacking(CliContext.current()
+                                .path(to.path())
+                                .toAbsolutePath()
+                                .toString())));
     }
 }

@@ -9,9 +9,9 @@ public final class DataFolder {
 
     /** {@code $STARDUST_DATA}, else {@code /var/lib/stardust} for root and {@code ~/.local/share/stardust} for others. */
     public static Path defaultPath() {
-        String named = System.getenv("STARDUST_DATA");
+        String named = CliContext.current().variable("STARDUST_DATA");
         if (named != null) {
-            return Path.of(named);
+            return CliContext.current().path(named);
         }
         return Files.isWritable(Path.of("/var/lib"))
                 ? Path.of("/var/lib/stardust")

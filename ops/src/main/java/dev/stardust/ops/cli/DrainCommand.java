@@ -49,7 +49,7 @@ final class DrainCommand extends AskCommand<Drain> {
                             || !(vm.reason().isEmpty() || vm.state().equals("busy")))
                     .map(DrainCommand::line)
                     .filter(told::add)
-                    .forEach(System.err::println);
+                    .forEach(CliContext.current().err()::println);
             if (drain.deadline() == null && all(drain, "rests", "stays")) {
                 throw new CliException(
                         CliException.REFUSED,
@@ -58,7 +58,7 @@ final class DrainCommand extends AskCommand<Drain> {
             LockSupport.parkNanos(LOOK_NS);
             Drain before = drain;
             drain = client.ask(Nodes.DRAINING, null, host);
-            goneUnseen(before, drain).forEach(vm -> System.err.println(Printable.of(vm + " has left")));
+            goneUnseen(before, drain).forEach(vm -> CliContext.current().err().println(Printable.of(vm + " has left")));
         }
         if (watch) {
             requireNoneLost(client, were);

@@ -63,9 +63,9 @@ final class EventsCommand implements Callable<Integer> {
             page = ask(client, page.cursor());
             all.addAll(page.events());
         }
-        page.silent()
-                .forEach(host -> System.err.println(
-                        "the events of " + host + " are missing: it is away, or runs an older Stardust"));
+        page.silent().forEach(host -> CliContext.current()
+                .err()
+                .println("the events of " + host + " are missing: it is away, or runs an older Stardust"));
         if (all.isEmpty() && !name.isEmpty() && page.silent().isEmpty()) {
             spec.commandLine()
                     .getErr()

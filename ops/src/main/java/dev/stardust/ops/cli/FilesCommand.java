@@ -183,7 +183,8 @@ final class FilesCommand {
 
     /** Standard output, flushed when it is closed, but not closed. */
     private static OutputStream stdout() {
-        return new FilterOutputStream(new BufferedOutputStream(System.out)) {
+        return new FilterOutputStream(
+                new BufferedOutputStream(CliContext.current().out())) {
             @Override
             public void write(byte[] bytes, int offset, int length) throws IOException {
                 out.write(bytes, offset, length);

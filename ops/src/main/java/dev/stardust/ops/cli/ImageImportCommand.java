@@ -76,7 +76,8 @@ final class ImageImportCommand implements Callable<Integer> {
             r = importHere(image, stdin);
         } else {
             r = stdin
-                    ? ImageImport.byNode(node.client(), image, System.in, boot.json())
+                    ? ImageImport.byNode(
+                            node.client(), image, CliContext.current().in(), boot.json())
                     : ImageImport.byNode(node.client(), image, file, boot.json());
         }
         output.print(spec.commandLine().getOut(), r, out -> ImageImport.show(out, image, r));
@@ -94,7 +95,8 @@ final class ImageImportCommand implements Callable<Integer> {
         try (LocalStore local = store.open();
                 ByteProgress bar = ByteProgress.of(image)) {
             ImportResult result = stdin
-                    ? local.importImage(image, new StreamData("stdin", System.in, 0), sha256, bar::to)
+                    ? local.importImage(
+                            image, new StreamData("stdin", CliContext.current().in(), 0), sha256, bar::to)
                     : local.importFile(image, file, sha256, bar::to);
             return ApiClient.JSON
                     .createObjectNode()

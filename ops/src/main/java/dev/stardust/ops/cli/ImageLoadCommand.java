@@ -48,7 +48,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         // It is read twice.
         Path copy = Files.createTempFile("stardust-load-", ".tar");
         try {
-            Files.copy(System.in, copy, StandardCopyOption.REPLACE_EXISTING);
+            Files.copy(CliContext.current().in(), copy, StandardCopyOption.REPLACE_EXISTING);
             return load(copy);
         } finally {
             Files.delete(copy);

@@ -149,11 +149,13 @@ final class ImageNameCommands {
             table.print(out);
             out.flush();
             if (!all || dryRun) {
-                System.err.println(dryRun ? "Nothing was removed." : "Nothing was removed: -a removes them.");
+                CliContext.current()
+                        .err()
+                        .println(dryRun ? "Nothing was removed." : "Nothing was removed: -a removes them.");
                 return 0;
             }
             if (!force && !Consent.isGiven("Remove them?")) {
-                System.err.println("Nothing was removed.");
+                CliContext.current().err().println("Nothing was removed.");
                 return 0;
             }
             List<String> names = unused.valueStream()

@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -123,7 +122,11 @@ final class ImageOptions {
         }
         into.put(
                 text.substring(0, equals),
-                Path.of(text.substring(equals + 1)).toAbsolutePath().normalize().toString());
+                CliContext.current()
+                        .path(text.substring(equals + 1))
+                        .toAbsolutePath()
+                        .normalize()
+                        .toString());
     }
 
     /**

@@ -31,7 +31,7 @@ final class ImagePull {
                 sought.reference(),
                 name,
                 plainHttp,
-                new StoredLogins(System.getenv()).of(sought.sources()),
+                new StoredLogins(CliContext.current().environment()).of(sought.sources()),
                 boot.isEmpty() ? null : ApiClient.JSON.valueToTree(boot));
         return Jobs.await(client, client.tree(Images.PULL, pull, ""), name, state -> {});
     }

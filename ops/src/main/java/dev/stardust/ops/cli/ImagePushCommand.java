@@ -49,7 +49,8 @@ final class ImagePushCommand implements Callable<Integer> {
         List<String> home = to.sources().isEmpty()
                 ? List.of()
                 : List.of(to.sources().get(to.sources().size() - 1));
-        Images.Push push = new Images.Push(target, plainHttp, new StoredLogins(System.getenv()).of(home));
+        Images.Push push = new Images.Push(
+                target, plainHttp, new StoredLogins(CliContext.current().environment()).of(home));
         Pushed pushed = Jobs.run(client, Images.PUSH, push, image, state -> {}, image);
         output.print(
                 spec.commandLine().getOut(),

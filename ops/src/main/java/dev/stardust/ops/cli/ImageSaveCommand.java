@@ -2,8 +2,6 @@ package dev.stardust.ops.cli;
 
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Uploads;
-import java.io.FileDescriptor;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -38,7 +36,7 @@ final class ImageSaveCommand implements Callable<Integer> {
         }
         ApiClient client = node.client();
         Images.Archive archive = Jobs.run(client, Images.ARCHIVE, null, image, state -> {}, image);
-        try (OutputStream out = file == null ? new FileOutputStream(FileDescriptor.out) : Files.newOutputStream(file);
+        try (OutputStream out = file == null ? CliContext.current().rawOut() : Files.newOutputStream(file);
                 ByteProgress bar = ByteProgress.of(image)) {
             for (long at = 0; at < archive.sizeBytes(); ) {
                 byte[] part = client.askWith("offset=" + at, Uploads.GET, null, archive.upload())

@@ -1,8 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.io.FileDescriptor;
-import java.io.FileInputStream;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;
@@ -76,9 +73,9 @@ final class InGuest {
             throws IOException {
         begin.begin(order);
         if (input) {
-            session.readFrom(new FileInputStream(FileDescriptor.in), null);
+            session.readFrom(CliContext.current().in(), null);
         }
-        return session.writeTo(out(), new FileOutputStream(FileDescriptor.err), watch);
+        return session.writeTo(out(), CliContext.current().rawErr(), watch);
     }
 
     private static SessionClient.End atTerminal(
@@ -97,14 +94,14 @@ final class InGuest {
             session.resize(terminal.columns(), terminal.rows());
             terminal.onResize(() -> session.resize(terminal.columns(), terminal.rows()));
             if (input) {
-                session.readFrom(new FileInputStream(FileDescriptor.in), detachable ? new DetachKeys() : null);
+                session.readFrom(CliContext.current().in(), detachable ? new DetachKeys() : null);
             }
             return session.writeTo(out(), out(), watch);
         }
     }
 
     private static OutputStream out() {
-        return new FileOutputStream(FileDescriptor.out);
+        return CliContext.current().rawOut();
     }
 
     /** The code of a session's end, after its error was told. */

@@ -9,10 +9,13 @@ final class Interruption {
 
     /** Gives what {@code waiting} does; the words are printed if this process is ended meanwhile. */
     static <T> T noting(String words, Supplier<T> waiting) {
+        if (!CliContext.current().ownsProcess()) {
+            return waiting.get();
+        }
         AtomicBoolean waits = new AtomicBoolean(true);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             if (waits.get()) {
-                System.err.println("stardust: " + words);
+                CliContext.current().err().println("stardust: " + words);
             }
         }));
         try {

@@ -1,10 +1,11 @@
 package dev.stardust.ops.cli;
 
-import java.io.FileDescriptor;
-import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.charset.Charset;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -45,34 +46,44 @@ public final class Main {
         return run(args);
     }
 
+    /**
+     * Runs one command as it was typed, with the given directory, environment and streams; returns its exit code.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static int runTyped(CliContext context, String... typed) {
+        return context.run(() -> run(ShortForms.spelledOut(typed)));
+    }
+
     private static boolean worksOnStore(String... args) {
         return args.length > 0
                 && WITH_STORES.contains(args[0])
-                && (System.getenv("STARDUST_STORE") != null
+                && (CliContext.current().variable("STARDUST_STORE") != null
                         || Arrays.stream(args).anyMatch(arg -> arg.equals("--store") || arg.startsWith("--store=")));
     }
 
     /** Runs one command in this process; gives its exit code. */
     public static int run(String... args) {
         if (args.length > 0 && !args[0].startsWith("-") && !COMMANDS.containsKey(args[0])) {
-            System.err.println("stardust: there is no command '" + args[0] + "': see stardust --help");
+            CliContext.current().err().println("stardust: there is no command '" + args[0] + "': see stardust --help");
             return CliException.USAGE;
         }
         CommandLine line = commandLine(args);
         int code = line.execute(CommandWords.separated(line, args));
+        line.getErr().flush();
         return line.getOut().checkError() && outputFails() && code == 0 ? CliException.INTERNAL : code;
     }
 
     /** Tells why the output cannot be written, unless whoever read it has seen enough. */
     private static boolean outputFails() {
-        try (FileOutputStream out = new FileOutputStream(FileDescriptor.out)) {
-            out.write('\n');
+        try {
+            CliContext.current().rawOut().write('\n');
             return false;
         } catch (IOException e) {
             if (String.valueOf(e.getMessage()).contains("Broken pipe")) {
                 return false;
             }
-            System.err.println("stardust: the output cannot be written: " + e.getMessage());
+            CliContext.current().err().println("stardust: the output cannot be written: " + e.getMessage());
             return true;
         }
     }
@@ -81,6 +92,13 @@ public final class Main {
     static CommandLine commandLine(String... args) {
         CommandLine line = new CommandLine(new Main());
         addCommands(line, args);
+        CliContext context = CliContext.current();
+        if (!context.ownsProcess()) {
+            line.registerConverter(Path.class, context::path);
+            line.setOut(new PrintWriter(context.out(), true, Charset.defaultCharset()));
+            line.setErr(new PrintWriter(context.err(), true, Charset.defaultCharset()));
+            line.setColorScheme(CommandLine.Help.defaultColorScheme(CommandLine.Help.Ansi.OFF));
+        }
         line.setExecutionExceptionHandler((failure, command, parsed) -> {
             if (failure instanceof CliException e) {
                 command.getErr().println("stardust: " + e.getMessage());

@@ -29,7 +29,9 @@ final class NodeOptions {
     private Path tokenFile;
 
     ApiClient client() {
-        String named = node != null ? node : System.getenv().getOrDefault("STARDUST_NODE", "127.0.0.1:7700");
+        String named = node != null
+                ? node
+                : CliContext.current().environment().getOrDefault("STARDUST_NODE", "127.0.0.1:7700");
         boolean asked = named.startsWith(HTTPS);
         String address = named.substring(asked ? HTTPS.length() : 0);
         int colon = address.lastIndexOf(':');
@@ -58,8 +60,8 @@ final class NodeOptions {
     boolean isKnown() {
         return node != null
                 || tokenFile != null
-                || System.getenv("STARDUST_NODE") != null
-                || System.getenv("STARDUST_TOKEN_FILE") != null
+                || CliContext.current().variable("STARDUST_NODE") != null
+                || CliContext.current().variable("STARDUST_TOKEN_FILE") != null
                 || !Files.notExists(defaultTokenFile())
                 || listens();
     }
@@ -83,7 +85,9 @@ final class NodeOptions {
     }
 
     private static Path defaultTokenFile() {
-        String named = System.getenv("STARDUST_TOKEN_FILE");
-        return named != null ? Path.of(named) : DataFolder.defaultPath().resolve("token");
+        String named = CliContext.current().variable("STARDUST_TOKEN_FILE");
+        return named != null
+                ? CliContext.current().path(named)
+                : DataFolder.defaultPath().resolve("token");
     }
 }

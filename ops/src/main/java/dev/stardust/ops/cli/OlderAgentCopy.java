@@ -1,8 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.io.FileDescriptor;
-import java.io.FileInputStream;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,14 +36,14 @@ final class OlderAgentCopy {
         if (source.equals(STREAM)) {
             Path file = Files.createTempFile("stardust-cp", "");
             try {
-                Files.copy(new FileInputStream(FileDescriptor.in), file, StandardCopyOption.REPLACE_EXISTING);
+                Files.copy(CliContext.current().in(), file, StandardCopyOption.REPLACE_EXISTING);
                 new GuestFile(client, vm, path).upload(file);
             } finally {
                 Files.delete(file);
             }
             return;
         }
-        Path file = Path.of(source);
+        Path file = CliContext.current().path(source);
         if (Files.isDirectory(file)) {
             requireRecursive(source);
             new GuestFolder(client, vm, path).upload(file);
@@ -57,10 +54,10 @@ final class OlderAgentCopy {
 
     private void download(String vm, String path, String target) throws IOException {
         if (target.equals(STREAM)) {
-            new GuestFile(client, vm, path).write(new FileOutputStream(FileDescriptor.out));
+            new GuestFile(client, vm, path).write(CliContext.current().rawOut());
             return;
         }
-        Path file = Path.of(target);
+        Path file = CliContext.current().path(target);
         if (folder) {
             new GuestFolder(client, vm, path).download(file);
         } else {

@@ -25,6 +25,6 @@ final class PackCommand extends Packing {
 
     @Override
     public Integer call() throws IOException {
-        return pack(of, output == null ? Path.of(of + BundleRun.SUFFIX) : output);
+        return pack(of, output == null ? CliContext.current().path(of + BundleRun.SUFFIX) : output);
     }
 }

@@ -4,9 +4,9 @@ import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.bundle.BundleFile;
-import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -194,7 +194,10 @@ final class RunCommand implements Callable<Integer> {
         if (word != null && BundleRun.isNamedBy(word)) {
             return runBundle();
         }
-        if (word != null && word.contains(".") && new File(word).isFile() && BundleFile.seemsOne(Path.of(word))) {
+        if (word != null
+                && word.contains(".")
+                && Files.isRegularFile(CliContext.current().path(word))
+                && BundleFile.seemsOne(CliContext.current().path(word))) {
             throw new CliException(
                     CliException.USAGE,
                     word + " is a packed VM, which is run by a name that ends in " + BundleRun.SUFFIX + ": rename it");
@@ -212,7 +215,7 @@ final class RunCommand implements Callable<Integer> {
             throw new CliException(CliException.USAGE, "an ISO takes no command: its system is at 'stardust console'");
         }
         ofImage.requireNone();
-        Path iso = word == null ? null : Path.of(word);
+        Path iso = word == null ? null : CliContext.current().path(word);
         String how = IsoBoot.field(isoBoot, boot);
         ApiClient client = node.client();
         String cd = null;
@@ -367,7 +370,7 @@ final class RunCommand implements Callable<Integer> {
 
     private static Map<String, String> module(String typed) {
         String[] parts = typed.split(",", 2);
-        return Map.of("path", absolute(Path.of(parts[0])), "args", parts.length == 1 ? "" : parts[1]);
+        return Map.of("path", absolute(CliContext.current().path(parts[0])), "args", parts.length == 1 ? "" : parts[1]);
     }
 
     private static String absolute(Path file) {

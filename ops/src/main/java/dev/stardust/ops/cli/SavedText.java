@@ -17,7 +17,9 @@ final class SavedText {
     /** The text of a file, of standard input for {@code -}. */
     static String read(Path file) {
         try {
-            return decode(file, file.toString().equals("-") ? System.in.readAllBytes() : Files.readAllBytes(file));
+            return decode(
+                    file,
+                    file.toString().equals("-") ? CliContext.current().in().readAllBytes() : Files.readAllBytes(file));
         } catch (IOException e) {
             throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
         }

@@ -18,7 +18,10 @@ final class SignalTrap implements AutoCloseable {
 
     /** Drops signals until they are handed {@link #to} somebody. */
     SignalTrap() {
-        NUMBERS.forEach((name, number) -> before.put(name, Signals.register(name, () -> this.handler.accept(number))));
+        if (CliContext.current().ownsProcess()) {
+            NUMBERS.forEach(
+                    (name, number) -> before.put(name, Signals.register(name, () -> this.handler.accept(number))));
+        }
     }
 
     /** From now on that one gets them, by their numbers, each on a thread of its own. */

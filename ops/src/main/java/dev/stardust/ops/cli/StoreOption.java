@@ -19,19 +19,31 @@ final class StoreOption {
     @Option(
             names = "--zstd-level",
             paramLabel = "N",
-            defaultValue = "${STARDUST_ZSTD_LEVEL:-" + ChunkCodec.DEFAULT_LEVEL + "}",
             description =
                     "with --store: how much to compress what is stored from now on, from 1 (fast) to 19 (small); the"
                             + " default is " + ChunkCodec.DEFAULT_LEVEL + " (or $STARDUST_ZSTD_LEVEL)")
-    private int zstdLevel;
+    private Integer zstdLevel;
 
     boolean isGiven() {
         return folder() != null;
     }
 
     private Path folder() {
-        String named = System.getenv("STARDUST_STORE");
-        return folder != null || named == null ? folder : Path.of(named);
+        String named = CliContext.current().variable("STARDUST_STORE");
+        return folder != null || named == null ? folder : CliContext.current().path(named);
+    }
+
+    private int zstdLevel() {
+        if (zstdLevel != null) {
+            return zstdLevel;
+        }
+        String named = CliContext.current().variable("STARDUST_ZSTD_LEVEL");
+        try {
+            return named == null ? ChunkCodec.DEFAULT_LEVEL : Integer.parseInt(named);
+        } catch (NumberFormatException e) {
+            throw new CliException(
+                    CliException.USAGE, "STARDUST_ZSTD_LEVEL must be a number from 1 to 19, not '" + named + "'");
+        }
     }
 
     /** Opens it. The caller closes it. */
@@ -41,7 +53,7 @@ final class StoreOption {
                     CliException.USAGE, "this works on a store of this host: name its folder by --store");
         }
         try {
-            return LocalStore.open(folder(), zstdLevel);
+            return LocalStore.open(folder(), zstdLevel());
         } catch (IllegalArgumentException e) {
             throw new CliException(CliException.USAGE, "--zstd-level: " + e.getMessage());
         }

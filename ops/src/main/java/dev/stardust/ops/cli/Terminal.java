@@ -18,6 +18,9 @@ final class Terminal {
 
     /** True when a descriptor of this process is a terminal. */
     static boolean isTerminal(int fd) {
+        if (!CliContext.current().ownsProcess()) {
+            return false;
+        }
         try {
             if (!HostSystem.IS_LINUX) {
                 return TerminalProvider.load("jni")

@@ -161,7 +161,7 @@ final class Upload {
 
     private void send(Path real, String mark, long begin) throws IOException {
         if (begin > 0) {
-            System.err.println(label + ": the upload goes on at " + Units.bytes(begin));
+            CliContext.current().err().println(label + ": the upload goes on at " + Units.bytes(begin));
         }
         try (FileChannel in = FileChannel.open(real);
                 NativeFile holes = NativeFile.openRead(real);

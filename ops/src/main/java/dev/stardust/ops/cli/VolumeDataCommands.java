@@ -58,7 +58,7 @@ final class VolumeDataCommands {
     static final class Read extends OfRange {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
-            OutputStream to = new BufferedOutputStream(System.out);
+            OutputStream to = new BufferedOutputStream(CliContext.current().out());
             VolumeStreams.read(volume, offset, bytes, to);
             to.flush();
         }
@@ -94,7 +94,8 @@ final class VolumeDataCommands {
 
         @Override
         void act(LocalStore local) throws IOException {
-            try (InputStream from = file.toString().equals("-") ? System.in : Files.newInputStream(file);
+            try (InputStream from =
+                            file.toString().equals("-") ? CliContext.current().in() : Files.newInputStream(file);
                     LayeredVolume volume = local.volumes().open(name)) {
                 if (offset > volume.sizeBytes()) {
                     throw new CliException(

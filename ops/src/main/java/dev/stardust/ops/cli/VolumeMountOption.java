@@ -44,7 +44,11 @@ final class VolumeMountOption {
 
     private static String absolute(String folder, String text) {
         if (!folder.startsWith(HOME)) {
-            return Path.of(folder).toAbsolutePath().normalize().toString();
+            return CliContext.current()
+                    .path(folder)
+                    .toAbsolutePath()
+                    .normalize()
+                    .toString();
         }
         if (!folder.equals(HOME) && !folder.startsWith(HOME + "/")) {
             throw wrong("only your own home is known as ~", text);

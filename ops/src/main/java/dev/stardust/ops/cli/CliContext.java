@@ -1,0 +1,106 @@
+package dev.stardust.ops.cli;
+
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.function.IntSupplier;
+
+/**
+ * The working directory, environment and streams of one command. Commands use these and not the JVM's own, so that
+ * several can run in one JVM.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class CliContext {
+    private static final CliContext PROCESS = new CliContext(
+            Path.of(""),
+            System.getenv(),
+            System.in,
+            new FileOutputStream(FileDescriptor.out),
+            new FileOutputStream(FileDescriptor.err));
+
+    /** Inherited, because a command starts threads that read and write its streams. */
+    private static final InheritableThreadLocal<CliContext> CURRENT = new InheritableThreadLocal<>();
+
+    private final Path directory;
+    private final Map<String, String> environment;
+    private final InputStream in;
+    private final OutputStream out;
+    private final OutputStream err;
+
+    /** A context without a terminal and without signals. Relative paths are resolved against {@code directory}. */
+    public CliContext(
+            Path directory, Map<String, String> environment, InputStream in, OutputStream out, OutputStream err) {
+        this.directory = directory;
+        this.environment = Map.copyOf(environment);
+        this.in = in;
+        this.out = out;
+        this.err = err;
+    }
+
+    /** The context of the command that this thread works for; the process's own if none was given. */
+    static CliContext current() {
+        CliContext context = CURRENT.get();
+        return context == null ? PROCESS : context;
+    }
+
+    /** Runs a command with this as its current context. */
+    int run(IntSupplier command) {
+        CliContext before = CURRENT.get();
+        CURRENT.set(this);
+        try {
+            return command.getAsInt();
+        } finally {
+            CURRENT.set(before);
+        }
+    }
+
+    /** Whether the process's terminal, signals and exit belong to this command. */
+    boolean ownsProcess() {
+        return this == PROCESS;
+    }
+
+    Map<String, String> environment() {
+        return environment;
+    }
+
+    /** The value of an environment variable, or null. */
+    String variable(String name) {
+        return environment.get(name);
+    }
+
+    /** The file that the user means. {@code -} stays as it is, because it stands for a standard stream. */
+    Path path(String typed) {
+        return typed.equals("-") ? Path.of(typed) : directory.resolve(typed);
+    }
+
+    /** Standard input. */
+    InputStream in() {
+        return ownsProcess() ? System.in : in;
+    }
+
+    /** Standard output for bytes: unbuffered, and a failed write throws. */
+    OutputStream rawOut() {
+        return out;
+    }
+
+    /** Standard error for bytes: unbuffered, and a failed write throws. */
+    OutputStream rawErr() {
+        return err;
+    }
+
+    /** Standard output for text. */
+    PrintStream out() {
+        return ownsProcess() ? System.out : new PrintStream(out, true, Charset.defaultCharset());
+    }
+
+    /** Standard error for text. */
+    PrintStream err() {
+        return ownsProcess() ? System.err : new PrintStream(err, true, Charset.defaultCharset());
+    }
+}
