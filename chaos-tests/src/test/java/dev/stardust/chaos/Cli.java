@@ -5,21 +5,34 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.Main;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
+import java.io.ByteArrayOutputStream;
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
-/** The {@code stardust} command as a user meets it: a process with output, errors and an exit code. */
+/**
+ * The {@code stardust} command as a user meets it: output, errors and an exit code. It runs in the test's JVM, which
+ * saves the start of one; {@link #command} is for tests that need signals, a terminal or a process of its own.
+ */
 public final class Cli {
     private static final int TIMEOUT_S = 120;
+    private static final Path NO_INPUT = Path.of("/dev/null");
     private final Map<String, String> environment;
 
     /** A command that talks to nobody in particular. */
@@ -90,10 +103,12 @@ public final class Cli {
 
     /** Runs the command to its end. */
     public Answer run(String... args) throws IOException, InterruptedException {
-        return run(List.of(), args);
+        // A node inherits the descriptors of the process that starts it.
+        boolean startsNode = args.length > 1 && args[0].equals("node") && args[1].equals("start");
+        return startsNode ? run(List.of(), args) : inThisJvm(NO_INPUT, args);
     }
 
-    /** Runs the command to its end, with flags for its JVM. */
+    /** Runs the command to its end in a JVM of its own, with these flags. */
     public Answer run(List<String> javaFlags, String... args) throws IOException, InterruptedException {
         return finish(command(javaFlags, args), environment, TIMEOUT_S);
     }
@@ -105,23 +120,45 @@ public final class Cli {
 
     /** Runs the command to its end; a file is what it reads. */
     public Answer fed(Path input, String... args) throws IOException, InterruptedException {
-        return finish(command(List.of(), args), environment, input, TIMEOUT_S);
+        return inThisJvm(input, args);
+    }
+
+    private Answer inThisJvm(Path input, String... args) throws IOException, InterruptedException {
+        Map<String, String> all = new HashMap<>(System.getenv());
+        all.putAll(environment);
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        try (InputStream in = new FileInputStream(input.toFile())) {
+            CliContext context = new CliContext(Path.of(""), all, in, out, err);
+            FutureTask<Integer> command = new FutureTask<>(() -> Main.runTyped(context, args));
+            Thread thread = new Thread(command, "cli");
+            thread.setDaemon(true);
+            thread.start();
+            try {
+                int code = command.get(TIMEOUT_S, TimeUnit.SECONDS);
+                return new Answer(code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+            } catch (ExecutionException e) {
+                throw new AssertionError(List.of(args) + " crashed", e.getCause());
+            } catch (TimeoutException e) {
+                throw new AssertionError(
+                        List.of(args) + " did not exit within " + TIMEOUT_S + " s; so far: "
+                                + out.toString(StandardCharsets.UTF_8) + err.toString(StandardCharsets.UTF_8),
+                        e);
+            } finally {
+                command.cancel(true);
+            }
+        }
     }
 
     /** Runs any program to its end. */
     static Answer finish(List<String> command, Map<String, String> environment, int timeoutS)
-            throws IOException, InterruptedException {
-        return finish(command, environment, Path.of("/dev/null"), timeoutS);
-    }
-
-    private static Answer finish(List<String> command, Map<String, String> environment, Path input, int timeoutS)
             throws IOException, InterruptedException {
         Path out = Files.createTempFile("stardust-cli-", ".out");
         Path err = Files.createTempFile("stardust-cli-", ".err");
         try {
             ProcessBuilder builder = new ProcessBuilder(command);
             builder.environment().putAll(environment);
-            Process process = builder.redirectInput(input.toFile())
+            Process process = builder.redirectInput(NO_INPUT.toFile())
                     .redirectOutput(out.toFile())
                     .redirectError(err.toFile())
                     .start();
