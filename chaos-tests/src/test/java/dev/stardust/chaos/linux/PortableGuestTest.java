@@ -60,8 +60,11 @@ class PortableGuestTest {
                 hypervisor: qemu
                 image: busybox
                 command: [sleep, "100000"]
+                env: {MARK: well}
+                user: "1234"
+                workdir: /tmp
                 health:
-                  command: [test, -e, /tmp/well]
+                  command: [sh, -c, 'test -f "$MARK" && test "$(id -u)" = 1234']
                   intervalS: 1
                   timeoutS: 20
                   retries: 2

@@ -10,6 +10,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
@@ -457,9 +458,7 @@ final class GuestAgents {
 
     private void check(Guest guest) {
         IgnoredOutput drain = new IgnoredOutput();
-        GuestCommand command =
-                GuestCommand.of(guest.spec.workload().health().command().toArray(String[]::new));
-        then(guest, guest.agent.start(command, drain), (execution, failure) -> {
+        then(guest, guest.agent.start(healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
             if (failure != null) {
                 return guest.care.checked(false, now());
             }
@@ -472,6 +471,14 @@ final class GuestAgents {
                             : List.of());
             return List.of();
         });
+    }
+
+    /** A check runs like the workload. The built-in probes run as root, because another user may not start the agent. */
+    static GuestCommand healthCommand(Workload workload) {
+        List<String> command = workload.health().command();
+        return command.get(0).equals(HealthCheck.BUILT_IN)
+                ? GuestCommand.of(command.toArray(String[]::new))
+                : new GuestCommand(command, workload.variables(), workload.folder(), workload.user(), null, false);
     }
 
     private static void stopCheck(Guest guest) {

@@ -11,6 +11,9 @@ import java.util.List;
  * @param retries so many failures in a row make the VM unhealthy
  */
 public record HealthCheck(List<String> command, int intervalS, int timeoutS, int retries) {
+    /** The program of port and heartbeat checks: the guest agent itself. */
+    public static final String BUILT_IN = "/proc/self/exe";
+
     public HealthCheck {
         command = List.copyOf(command);
     }

@@ -14,9 +14,6 @@ final class WorkloadFields {
     private static final int MAX_RETRIES = 100;
     private static final int MAX_PORT = 65_535;
 
-    /** The agent's own program, which connects to a port, or with 0 only shows that programs start. */
-    private static final String AGENT = "/proc/self/exe";
-
     private static final int DEFAULT_INTERVAL_S = 10;
     private static final int DEFAULT_TIMEOUT_S = 5;
     private static final int DEFAULT_RETRIES = 3;
@@ -66,7 +63,7 @@ final class WorkloadFields {
             health.error(port > 0 ? "port" : "heartbeat", "a check is one of command, port and heartbeat");
         }
         HealthCheck check = new HealthCheck(
-                command.isEmpty() ? List.of(AGENT, "--check", Integer.toString(port)) : command,
+                command.isEmpty() ? List.of(HealthCheck.BUILT_IN, "--check", Integer.toString(port)) : command,
                 health.wholeNumber("intervalS", DEFAULT_INTERVAL_S, 1, MAX_SECONDS),
                 health.wholeNumber("timeoutS", DEFAULT_TIMEOUT_S, 1, MAX_SECONDS),
                 health.wholeNumber("retries", DEFAULT_RETRIES, 1, MAX_RETRIES));

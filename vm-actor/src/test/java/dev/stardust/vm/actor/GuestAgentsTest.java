@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.vm.agent.FakeAgent;
+import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -29,6 +30,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -181,6 +183,22 @@ class GuestAgentsTest {
             assertEquals(new GuestView(true, "healthy"), next(views));
             assertTrue(agent.asked().contains("exec check"), agent.asked().toString());
         }
+    }
+
+    @Test
+    void aHealthCommandRunsLikeTheWorkloadAndABuiltInProbeAsRoot() {
+        Function<String, GuestCommand> check = program -> GuestAgents.healthCommand(new Workload(
+                List.of("serve"),
+                Map.of("V", "1"),
+                "/app",
+                "www",
+                Map.of(),
+                true,
+                true,
+                new HealthCheck(List.of(program), 1, 5, 1)));
+        assertEquals(
+                new GuestCommand(List.of("check"), Map.of("V", "1"), "/app", "www", null, false), check.apply("check"));
+        assertEquals(GuestCommand.of(HealthCheck.BUILT_IN), check.apply(HealthCheck.BUILT_IN));
     }
 
     @Test
