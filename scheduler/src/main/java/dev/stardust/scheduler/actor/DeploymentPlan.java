@@ -226,7 +226,7 @@ public final class DeploymentPlan {
                     place);
         }
         requireItsFolders(wanted, before, place);
-        boolean older = SpecChange.hasOtherImages(before.spec(), wanted.spec());
+        boolean older = SpecChange.hasOtherImages(before, wanted.spec());
         // What went back to a snapshot has other disks than its image's, and keeps them.
         boolean renewed = options.update() != null
                 && options.update().freshDisks()

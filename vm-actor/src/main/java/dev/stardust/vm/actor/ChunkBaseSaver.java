@@ -345,7 +345,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         List<ResolvedSpec.Disk> kept = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
             String now = atRest(vm, kept.size(), layers, sink);
-            kept.add(now == null ? disk : disk.now(now));
+            kept.add(disk.savedAs(now == null ? disk.manifest() : now));
         }
         List<VolumeMount> volumes = new ArrayList<>();
         for (VolumeMount volume : spec.extras().volumes()) {
@@ -420,7 +420,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.spec().disks().size(); i++) {
             ResolvedSpec.Disk disk = vm.spec().disks().get(i);
-            made.add(disk.now(disk(vm, i, kept, sink).hex()));
+            made.add(disk.savedAs(disk(vm, i, kept, sink).hex()));
         }
         List<VolumeMount> volumes = new ArrayList<>();
         for (VolumeMount volume : vm.spec().extras().volumes()) {

@@ -57,7 +57,7 @@ public record BaseEntry(
                 saved.state(),
                 saved.memoryMib(),
                 saved.cpus(),
-                saved.disks(),
+                saved.disksOfCopy(),
                 saved.hypervisor(),
                 saved.linux(),
                 saved.workload(),

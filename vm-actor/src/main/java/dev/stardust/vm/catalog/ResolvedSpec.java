@@ -186,7 +186,7 @@ public record ResolvedSpec(
      * @param manifest id of the root chunk of the manifest it starts as, hex
      * @param readOnly whether the guest may not write
      * @param limit how much it may read and write
-     * @param image the manifest of its image, where that is smaller than the disk, else null
+     * @param image the manifest of its image, where the disk is larger than the image or comes from a snapshot; else null
      * @param wanted the manifest that it was to start as, where it starts as what a first start had made of that; else null
      */
     public record Disk(String manifest, boolean readOnly, DiskLimit limit, String image, String wanted) {
@@ -207,6 +207,11 @@ public record ResolvedSpec(
         /** The same with what is in it now. */
         public Disk now(String content) {
             return new Disk(content, readOnly, limit);
+        }
+
+        /** Returns this disk as a snapshot holds it: with that content, and still naming the image that it came from. */
+        public Disk savedAs(String content) {
+            return new Disk(content, readOnly, limit, origin());
         }
 
         /** The manifest of what it was made of. */
@@ -348,14 +353,20 @@ public record ResolvedSpec(
      * @param self whether it is the same VM, and not another
      */
     ResolvedSpec goingOn(String snapshot, String newName, List<Nic> newNetworks, boolean self) {
+        List<Disk> begun = self ? disks : disksOfCopy();
         ResolvedSpec next = memory == null
-                ? starting(newName, disks, newNetworks, null, null, null, null)
-                : starting(newName, disks, newNetworks, snapshot, memory, state, self ? true : null);
+                ? starting(newName, begun, newNetworks, null, null, null, null)
+                : starting(newName, begun, newNetworks, snapshot, memory, state, self ? true : null);
         return self
                 ? next
                 : next.withVolumes(extras.volumes().stream()
                         .map(volume -> volume.of(newName))
                         .toList());
+    }
+
+    /** Returns the disks for a copy of this saved VM. The origin of a copy is the saved content, not the image. */
+    List<Disk> disksOfCopy() {
+        return disks.stream().map(disk -> disk.now(disk.manifest())).toList();
     }
 
     /**

@@ -61,6 +61,41 @@ public final class SpecChange {
         return false;
     }
 
+    /** Whether {@code vm} has a disk of another image than {@code wanted} names, also after a restore. */
+    public static boolean hasOtherImages(VmEntry vm, ResolvedSpec wanted) {
+        List<ResolvedSpec.Disk> made = vm.asMade().spec().disks();
+        List<ResolvedSpec.Disk> known = new ArrayList<>(vm.spec().disks());
+        for (int i = 0; i < Math.min(known.size(), made.size()); i++) {
+            // The snapshots of older versions do not name their image.
+            if (known.get(i).image() == null) {
+                known.set(i, made.get(i));
+            }
+        }
+        return hasOtherImages(vm.spec().withSystem(known, null, null), wanted);
+    }
+
+    /** Returns the spec that boots the configuration of {@code wanted} from the disks and volumes of a restored VM. */
+    public static ResolvedSpec reconfigured(ResolvedSpec restored, ResolvedSpec wanted) {
+        ResolvedSpec next = keepingDisks(restored, wanted.booting(), false);
+        if (hidesWrites(restored, wanted)) {
+            next = next.withSystem(restored.disks(), next.linux(), next.workload());
+        }
+        return next.withVolumes(next.extras().volumes().stream()
+                .map(mount -> restored.extras().volumes().stream()
+                        .filter(had -> had.name().equals(mount.name()))
+                        .findFirst()
+                        .map(had -> mount.now(had.content()).sized(had.sizeMib()))
+                        .orElse(mount.now(null)))
+                .toList());
+    }
+
+    /** Returns the fields in which a restored VM differs from {@code wanted}. Saved state and a host's choices do not count. */
+    public static List<String> outdated(ResolvedSpec restored, ResolvedSpec wanted) {
+        ResolvedSpec has = reconfigured(restored, restored);
+        ResolvedSpec next = keepingAddresses(has, reconfigured(restored, wanted));
+        return differences(has, next.hypervisor() == Hypervisor.AUTO ? next.on(has.hypervisor()) : next);
+    }
+
     /** Whether a disk that the VM may have written to would show its image alone. */
     public static boolean hidesWrites(ResolvedSpec before, ResolvedSpec wanted) {
         for (int i = 0; i < Math.min(before.disks().size(), wanted.disks().size()); i++) {

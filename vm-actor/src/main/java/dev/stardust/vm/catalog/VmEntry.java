@@ -22,6 +22,7 @@ import java.util.Optional;
  * @param first what it was made of before it went back to a snapshot, or null
  * @param snapshots those that are made of it unasked, or null
  * @param rules how the cluster looks after it, or null if it leaves it alone
+ * @param revision the revision of its deployment that it runs; null if it has no deployment or an older version wrote the entry
  */
 public record VmEntry(
         ResolvedSpec spec,
@@ -34,7 +35,24 @@ public record VmEntry(
         String at,
         ResolvedSpec first,
         SnapshotPolicy snapshots,
-        Rules rules) {
+        Rules rules,
+        VmRevision revision) {
+    /** An entry without a revision. */
+    public VmEntry(
+            ResolvedSpec spec,
+            String deployment,
+            String host,
+            String asked,
+            String command,
+            Map<String, String> labels,
+            Boolean passing,
+            String at,
+            ResolvedSpec first,
+            SnapshotPolicy snapshots,
+            Rules rules) {
+        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null);
+    }
+
     /** One that the cluster leaves alone. */
     public VmEntry(
             ResolvedSpec spec,
@@ -77,41 +95,51 @@ public record VmEntry(
     }
 
     public VmEntry with(ResolvedSpec other) {
-        return new VmEntry(other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules);
+        return new VmEntry(
+                other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision);
     }
 
     /** The same with these labels. */
     public VmEntry labelled(Map<String, String> others) {
-        return new VmEntry(spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules);
+        return new VmEntry(
+                spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules, revision);
     }
 
     /** The same with that policy, or null for none. */
     public VmEntry scheduled(SnapshotPolicy other) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other, rules);
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other, rules, revision);
     }
 
     /** The same, removed once it has ended. */
     public VmEntry thatPasses() {
-        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules);
+        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules, revision);
     }
 
     /** The same at that snapshot. */
     public VmEntry at(String snapshot) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots, rules);
+        return new VmEntry(
+                spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots, rules, revision);
     }
 
     /** The same back at a snapshot. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
         ResolvedSpec made = first == null ? spec : first;
         ResolvedSpec own = other.restoredInto(spec);
-        return new VmEntry(own, deployment, host, asked, command, labels, passing, snapshot, made, snapshots, rules);
+        return new VmEntry(
+                own, deployment, host, asked, command, labels, passing, snapshot, made, snapshots, rules, revision);
     }
 
     /** The same as it was made. */
     public VmEntry asMade() {
         return first == null
                 ? this
-                : new VmEntry(first, deployment, host, asked, command, labels, passing, at, null, snapshots, rules);
+                : new VmEntry(
+                        first, deployment, host, asked, command, labels, passing, at, null, snapshots, rules, revision);
+    }
+
+    /** Returns this entry with another revision, or with none if {@code other} is null. */
+    public VmEntry running(VmRevision other) {
+        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, other);
     }
 
     public String group() {
@@ -120,7 +148,8 @@ public record VmEntry(
 
     /** The same under these rules, or none. */
     public VmEntry under(Rules others) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others);
+        return new VmEntry(
+                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others, revision);
     }
 
     /** Its rules, whether it has any or not. */

@@ -50,6 +50,26 @@ final class SpecChangeTest {
     }
 
     @Test
+    void aRestoredVmHasAnotherImageOnlyIfTheImageHasChanged() {
+        ResolvedSpec made = spec(64, disks("image"), List.of());
+        ResolvedSpec rebuilt = spec(64, disks("rebuilt"), List.of());
+        ResolvedSpec saved = spec(64, List.of(made.disks().get(0).savedAs("content")), List.of());
+        ResolvedSpec savedByOlderVersion = spec(64, disks("content"), List.of());
+        for (ResolvedSpec snapshot : List.of(saved, savedByOlderVersion)) {
+            VmEntry restored = new VmEntry(made, "d", "", null, null).back(snapshot, "s");
+            assertFalse(SpecChange.hasOtherImages(restored, made));
+            assertTrue(SpecChange.hasOtherImages(restored, rebuilt));
+        }
+        VmEntry onOldImage = new VmEntry(rebuilt, "d", "", null, null).back(saved, "s");
+        assertTrue(SpecChange.hasOtherImages(onOldImage, rebuilt));
+        assertEquals(
+                disks("content"),
+                new SnapshotEntry(saved, "", null, null, 0, 0)
+                        .another("s", "copy")
+                        .disks());
+    }
+
+    @Test
     void whatDiffersIsNamedAsDeploymentFilesNameIt() {
         ResolvedSpec before = spec(64, disks("a"), List.of());
         assertEquals(List.of(), SpecChange.differences(before, spec(64, disks("a"), List.of())));
