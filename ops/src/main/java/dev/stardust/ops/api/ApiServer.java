@@ -1,7 +1,9 @@
 package dev.stardust.ops.api;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
@@ -101,12 +103,18 @@ public final class ApiServer implements AutoCloseable {
     /** None takes a thread while it waits: many may. */
     private <Q, A> void serve(Operation<Q, A> operation) {
         server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
-            Call<Q> call = new Call<>(body(ctx, operation.request()), words(ctx), null);
+            UnknownInput unknown = new UnknownInput(operation, routes.hasDryRun(operation));
+            boolean reads = operation.method().equals("GET");
+            if (!reads) {
+                unknown.checkQuery(ctx.queryParamMap());
+            }
+            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), words(ctx), null);
+            unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
             CompletionStage<?> answer = operation.isLong() ? begin(ctx, operation, call) : routes.ask(operation, call);
             ctx.future(() -> answer.toCompletableFuture()
                     .copy()
                     .orTimeout(ANSWER_TIMEOUT_S, TimeUnit.SECONDS)
-                    .thenAccept(told -> answer(ctx, told))
+                    .thenAccept(told -> answer(ctx, withWarnings(told, unknown.warnings())))
                     .exceptionally(failure -> {
                         fail(ctx, failure);
                         return null;
@@ -114,15 +122,27 @@ public final class ApiServer implements AutoCloseable {
         });
     }
 
-    private static <Q> Q body(Context ctx, Class<Q> type) {
+    /** Arrays and binary responses carry their warnings only in the header. */
+    private static Object withWarnings(Object answer, List<String> warnings) {
+        JsonNode tree = warnings.isEmpty() || PlainBytes.fieldOf(answer.getClass()) != null
+                ? null
+                : Api.JSON.valueToTree(answer);
+        if (!(tree instanceof ObjectNode object)) {
+            return answer;
+        }
+        warnings.forEach(object.withArrayProperty("warnings")::add);
+        return object;
+    }
+
+    private static <Q> Q body(Context ctx, Class<Q> type, UnknownInput unknown) {
         if (type == byte[].class) {
             return type.cast(ctx.bodyAsBytes());
         }
         boolean plain = PlainBytes.TYPE.equals(ctx.contentType()) && PlainBytes.fieldOf(type) != null;
         String rest = ctx.header(PlainBytes.HEADER);
         return plain
-                ? Requests.read(new PlainBytes(ctx.bodyAsBytes(), rest == null ? "{}" : rest), type)
-                : Requests.read(ctx.body(), type);
+                ? Requests.read(new PlainBytes(ctx.bodyAsBytes(), rest == null ? "{}" : rest), type, unknown)
+                : Requests.read(ctx.body(), type, unknown);
     }
 
     private static boolean takesPlain(Context ctx) {

@@ -1,20 +1,30 @@
 package dev.stardust.ops.api;
 
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.exc.StreamReadException;
+import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.cfg.CoercionAction;
 import com.fasterxml.jackson.databind.cfg.CoercionInputShape;
+import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.type.LogicalType;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Needed;
 import dev.stardust.ops.resource.PlainBytes;
+import dev.stardust.vm.image.BootRequest;
+import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.Collection;
+import java.util.List;
 import java.util.stream.Collectors;
 
 /** Reads what somebody asks; what is wrong with it is told by its field. */
@@ -31,19 +41,72 @@ final class Requests {
 
     private Requests() {}
 
-    static <Q> Q read(String body, Class<Q> type) {
+    static <Q> Q read(String body, Class<Q> type, UnknownInput unknown) {
         if (type == Void.class) {
+            reportAllFields(body, unknown);
             return null;
         }
         if (type == String.class) {
             return type.cast(body);
         }
-        return read(() -> STRICT.readValue(body.isBlank() ? "{}" : body, type));
+        Q request = read(() -> reader(type, unknown).<Q>readValue(body.isBlank() ? "{}" : body));
+        if (request instanceof Images.Import image) {
+            reportFields(image.boot(), BootRequest.class, unknown);
+        } else if (request instanceof Images.Pull pull) {
+            reportFields(pull.boot(), BootRequest.class, unknown);
+        }
+        return request;
+    }
+
+    /** Checks a part of a request that stays a JSON tree until its route reads it as {@code type}. */
+    private static void reportFields(JsonNode tree, Class<?> type, UnknownInput unknown) {
+        List<String> known = UnknownInput.fieldsOf(type);
+        if (tree != null) {
+            tree.properties().stream()
+                    .filter(field -> !known.contains(field.getKey()))
+                    .forEach(field -> unknown.unknownField(
+                            field.getKey(), field.getValue().asText(), known));
+        }
     }
 
     /** The same of one whose bytes came as they are. */
-    static <Q> Q read(PlainBytes body, Class<Q> type) {
-        return read(() -> STRICT.treeToValue(body.joined(type), type));
+    static <Q> Q read(PlainBytes body, Class<Q> type, UnknownInput unknown) {
+        return read(() -> reader(type, unknown).treeToValue(body.joined(type), type));
+    }
+
+    private static ObjectReader reader(Class<?> type, UnknownInput unknown) {
+        return STRICT.readerFor(type).withHandler(new DeserializationProblemHandler() {
+            @Override
+            public boolean handleUnknownProperty(
+                    DeserializationContext context,
+                    JsonParser parser,
+                    JsonDeserializer<?> owner,
+                    Object bean,
+                    String name)
+                    throws IOException {
+                Collection<Object> known = owner == null ? null : owner.getKnownPropertyNames();
+                unknown.unknownField(
+                        name,
+                        parser.getText(),
+                        known == null
+                                ? List.of()
+                                : known.stream().map(String::valueOf).toList());
+                parser.skipChildren();
+                return true;
+            }
+        });
+    }
+
+    /** An operation without a body knows no field. The body may be JSON, or a form as {@code curl -d} sends it. */
+    private static void reportAllFields(String body, UnknownInput unknown) {
+        try {
+            reportFields(STRICT.readTree(body), Void.class, unknown);
+        } catch (JsonProcessingException notJson) {
+            for (String pair : body.strip().split("&", -1)) {
+                String[] parts = pair.split("=", 2);
+                unknown.unknownField(parts[0], parts.length == 1 ? "" : parts[1], List.of());
+            }
+        }
     }
 
     private interface Reader<Q> {
@@ -59,6 +122,9 @@ final class Requests {
             requireNeeded(request);
             return request;
         } catch (JsonMappingException e) {
+            if (e.getCause() instanceof ClusterException rejected) {
+                throw rejected;
+            }
             if (e.getCause() instanceof StreamReadException broken) {
                 throw noJson(broken);
             }

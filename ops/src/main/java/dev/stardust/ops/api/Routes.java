@@ -1,6 +1,8 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
@@ -17,6 +19,7 @@ public final class Routes {
     }
 
     private final Map<Operation<?, ?>, Handler<?, ?>> handlers = new LinkedHashMap<>();
+    private final Map<Operation<?, ?>, Operation<?, ?>> dryRuns = new HashMap<>();
     private Around around = new Around() {};
 
     /** Has an operation done by that. */
@@ -27,6 +30,16 @@ public final class Routes {
         return this;
     }
 
+    /** Answers {@code ?dry-run=true} of an operation with {@code preview}, which must change nothing. */
+    public <Q, A> Routes dryRun(Operation<Q, A> operation, Operation<Q, A> preview) {
+        dryRuns.put(operation, preview);
+        return this;
+    }
+
+    boolean hasDryRun(Operation<?, ?> operation) {
+        return dryRuns.containsKey(operation);
+    }
+
     /** All that there are. */
     public Set<Operation<?, ?>> operations() {
         return handlers.keySet();
@@ -34,7 +47,8 @@ public final class Routes {
 
     /** Does one; also fails, and does not throw, when it is refused at once. */
     @SuppressWarnings("unchecked") // Its handler was given with it.
-    public <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Call<Q> call) {
+    public <Q, A> CompletionStage<A> ask(Operation<Q, A> asked, Call<Q> call) {
+        Operation<Q, A> operation = call.is(Api.DRY_RUN) ? (Operation<Q, A>) dryRuns.getOrDefault(asked, asked) : asked;
         Handler<Q, A> handler = (Handler<Q, A>) handlers.get(operation);
         return around.around(operation, call, () -> {
             try {

@@ -15,6 +15,9 @@ public final class Api {
     public static final Operation<Void, JobState> JOB =
             Operation.get("/jobs/{job}", JobState.class, "How far something is that takes longer than a request.");
 
+    /** The query parameter that asks what a request would do, without doing it. */
+    public static final String DRY_RUN = "dry-run";
+
     private Api() {}
 
     /**

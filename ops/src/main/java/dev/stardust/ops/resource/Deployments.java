@@ -6,20 +6,18 @@ import java.util.Map;
 /** Files of VMs that are started over the cluster. Their name goes in the header {@code X-File-Name}. */
 public final class Deployments {
     public static final Operation<String, Valid> VALIDATE =
-            Operation.post("/deployments/validate", String.class, Valid.class, "Checks a file against the cluster.");
-    public static final Operation<String, Plan> PLAN = Operation.post(
-            "/deployments/plan", String.class, Plan.class, "Tells what deploying a file would do to each VM.");
-    public static final Operation<String, Plan> DEPLOY = Operation.post(
+            postFile("/deployments/validate", Valid.class, "Checks a file against the cluster.");
+    public static final Operation<String, Plan> PLAN =
+            postFile("/deployments/plan", Plan.class, "Tells what deploying a file would do to each VM.");
+    public static final Operation<String, Plan> DEPLOY = postFile(
                     "/deployments",
-                    String.class,
                     Plan.class,
                     "Deploys a file; ?prune=true stops VMs that it has no more, ?fresh-disk=VM begins with a VM's images"
-                            + " again.")
+                            + " again, ?dry-run=true returns the plan and changes nothing.")
             .asJob();
 
-    public static final Operation<String, Plan> KEEP_PLAN = Operation.post(
+    public static final Operation<String, Plan> KEEP_PLAN = postFile(
             "/plans",
-            String.class,
             Plan.class,
             "Tells what deploying a file would do, with the options of that, and keeps it for an hour under an id.");
     public static final Operation<Void, Plan> APPLY = Operation.post(
@@ -50,9 +48,16 @@ public final class Deployments {
                     "/deployments/{deployment}",
                     Named.class,
                     "Removes its VMs and its history; with ?force=true VMs that run, too. Volumes stay.")
+            .withFlag("force")
             .asJob();
 
     private Deployments() {}
+
+    private static <A> Operation<String, A> postFile(String path, Class<A> answer, String summary) {
+        return Operation.post(path, String.class, answer, summary)
+                .withFlag("prune")
+                .withParameter("fresh-disk", String.class);
+    }
 
     /** How many VMs a right file has. */
     public record Valid(int vms) {}

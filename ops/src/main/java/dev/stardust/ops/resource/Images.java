@@ -13,10 +13,11 @@ public final class Images {
     public static final Operation<Void, Inspected> INSPECT =
             Operation.get("/images/{image}", Inspected.class, "An image, what it was made of, and who uses it.");
     public static final Operation<Named, Named> TAG = Operation.post(
-            "/images/{image}/tags",
-            Named.class,
-            Named.class,
-            "Gives an image one more name; with ?force=true also that of another image.");
+                    "/images/{image}/tags",
+                    Named.class,
+                    Named.class,
+                    "Gives an image one more name; with ?force=true also that of another image.")
+            .withFlag("force");
     public static final Operation<Import, Imported> IMPORT = Operation.post(
                     "/images", Import.class, Imported.class, "Imports an image from a file of the node's host.")
             .asJob();
@@ -38,9 +39,10 @@ public final class Images {
                     "Writes an image of a container to a file of the node, as docker has it, to be fetched and removed.")
             .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/images/{image}",
-            Named.class,
-            "Forgets an image; VMs that were made of it keep their disks. With ?unused=true only if there are none.");
+                    "/images/{image}",
+                    Named.class,
+                    "Forgets an image; VMs that were made of it keep their disks. With ?unused=true only if there are none.")
+            .withFlag("unused");
     public static final Operation<Void, Kernel[]> KERNELS = Operation.get("/kernels", Kernel[].class, "The kernels.");
     public static final Operation<KernelImport, Kernel> IMPORT_KERNEL = Operation.post(
                     "/kernels",
@@ -51,9 +53,10 @@ public final class Images {
     public static final Operation<Void, Named> SET_DEFAULT_KERNEL = Operation.post(
             "/kernels/{kernel}/default", Void.class, Named.class, "Makes a kernel the one of images that name none.");
     public static final Operation<Void, Named> REMOVE_KERNEL = Operation.delete(
-            "/kernels/{kernel}",
-            Named.class,
-            "Removes a kernel that no image names; with ?force=true the default one, too.");
+                    "/kernels/{kernel}",
+                    Named.class,
+                    "Removes a kernel that no image names; with ?force=true the default one, too.")
+            .withFlag("force");
     public static final Operation<Void, Base[]> BASES = Operation.get("/bases", Base[].class, "The bases.");
     public static final Operation<Save, Saved> SAVE_BASE = Operation.post(
                     "/bases", Save.class, Saved.class, "Keeps a VM's memory, devices and disks once it prints a line.")

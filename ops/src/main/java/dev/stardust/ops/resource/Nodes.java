@@ -8,10 +8,11 @@ public final class Nodes {
     public static final Operation<Void, Memory> MEMORY =
             Operation.get("/node/memory", Memory.class, "What the node and its VMs take of their host's memory.");
     public static final Operation<Void, Made> INIT = Operation.post(
-            "/cluster/init",
-            Void.class,
-            Made.class,
-            "Makes a cluster of the node alone; with TLS if it is reached from outside, or by ?secure=true.");
+                    "/cluster/init",
+                    Void.class,
+                    Made.class,
+                    "Makes a cluster of the node alone; with TLS if it is reached from outside, or by ?secure=true.")
+            .withFlag("secure");
     public static final Operation<Join, Made> JOIN =
             Operation.post("/cluster/join", Join.class, Made.class, "Joins the cluster of a member.");
     public static final Operation<Newcomer, Admitted> ADMIT = Operation.post(
@@ -31,9 +32,10 @@ public final class Nodes {
     public static final Operation<Void, Named> READY =
             Operation.delete("/nodes/{host}/drain", Named.class, "Lets a host get VMs again.");
     public static final Operation<Void, Removed> REMOVE = Operation.delete(
-            "/nodes/{host}",
-            Removed.class,
-            "Removes a host that is gone for good; with ?force=true its VMs and volumes too.");
+                    "/nodes/{host}",
+                    Removed.class,
+                    "Removes a host that is gone for good; with ?force=true its VMs and volumes too.")
+            .withFlag("force");
     public static final Operation<Void, Named> LEAVE = Operation.post(
                     "/cluster/leave",
                     Void.class,

@@ -17,12 +17,14 @@ public final class Upkeep {
             "The moves that would balance the cluster; with ?force=true also those that break connections.");
     public static final Operation<Void, Balance> REBALANCE = Operation.post(
                     "/rebalance", Void.class, Balance.class, "Makes those moves, one after the other.")
+            .withFlag("force")
             .asJob();
     public static final Operation<Void, Freed> PRUNE = Operation.post(
                     "/prune",
                     Void.class,
                     Freed.class,
                     "Gives back the space of chunks that nothing needs; ?boots=true forgets the saved boots first.")
+            .withFlag("boots")
             .asJob();
     public static final Operation<Void, Setting[]> SETTINGS =
             Operation.get("/settings", Setting[].class, "The settings of the cluster.");

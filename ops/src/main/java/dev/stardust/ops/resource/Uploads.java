@@ -8,14 +8,16 @@ public final class Uploads {
             State.class,
             "Begins to bring a file to the node, or goes on; if the node can read it by its path, there is nothing to send.");
     public static final Operation<byte[], State> PUT = Operation.post(
-            "/uploads/{upload}/parts",
-            byte[].class,
-            State.class,
-            "Takes up to 4 MiB that begin at ?offset=N, one part after the other; what is left out is zero.");
+                    "/uploads/{upload}/parts",
+                    byte[].class,
+                    State.class,
+                    "Takes up to 4 MiB that begin at ?offset=N, one part after the other; what is left out is zero.")
+            .withParameter("offset", long.class);
     public static final Operation<Void, Part> GET = Operation.get(
             "/uploads/{upload}/parts", Part.class, "Up to 1 MiB that begin at ?offset=N; nothing at the end.");
     public static final Operation<Void, State> END = Operation.post(
-            "/uploads/{upload}/end", Void.class, State.class, "The file is all there, and has ?size=N bytes.");
+                    "/uploads/{upload}/end", Void.class, State.class, "The file is all there, and has ?size=N bytes.")
+            .withParameter("size", long.class);
     public static final Operation<Void, Named> REMOVE =
             Operation.delete("/uploads/{upload}", Named.class, "Forgets a file that was brought.");
 

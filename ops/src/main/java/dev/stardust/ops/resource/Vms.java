@@ -18,13 +18,18 @@ public final class Vms {
     public static final Operation<Void, Details> GET =
             Operation.get("/vms/{vm}", Details.class, "One VM, with what it is made of.");
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/vms/{vm}", Named.class, "Removes a VM; with ?force=true one that runs, or whose host is dead, too.");
+                    "/vms/{vm}",
+                    Named.class,
+                    "Removes a VM; with ?force=true one that runs, or whose host is dead, too.")
+            .withFlag("force");
     public static final Operation<Void, Device[]> DEVICES =
             Operation.get("/vms/{vm}/devices", Device[].class, "Faults and figures of the devices of a VM that runs.");
     public static final Operation<Void, Named> START = act("start", "Starts a VM that is at rest.");
     public static final Operation<Void, Named> STOP = act("stop", "Ends a VM at once.");
-    public static final Operation<Void, Named> SHUT_DOWN =
-            act("shut-down", "Asks the agent in the guest to shut it down; its command may take ?time=SECONDS to end.");
+    public static final Operation<Void, Named> SHUT_DOWN = act(
+                    "shut-down",
+                    "Asks the agent in the guest to shut it down; its command may take ?time=SECONDS to end.")
+            .withParameter(Vms.TIME, int.class);
     public static final Operation<Void, Named> POWER_BUTTON = act("power-button", "Asks the guest to shut down.");
     public static final Operation<Balloon, Ballooned> BALLOON = Operation.post(
             "/vms/{vm}/balloon", Balloon.class, Ballooned.class, "Asks the guest to give so much memory up in all.");

@@ -3,6 +3,8 @@ package dev.stardust.ops.routes;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Upkeep;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -36,6 +38,11 @@ public final class MemberRoutes {
         new UpkeepRoutes(node, vms, migrations).addTo(routes);
         new EventRoutes(node).addTo(routes);
         new GuestRoutes(node).addTo(routes);
+        routes.dryRun(Deployments.DEPLOY, Deployments.PLAN)
+                .dryRun(Deployments.KEEP_PLAN, Deployments.PLAN)
+                .dryRun(Deployments.PLAN, Deployments.PLAN)
+                .dryRun(Deployments.VALIDATE, Deployments.VALIDATE)
+                .dryRun(Upkeep.REBALANCE, Upkeep.BALANCE);
     }
 
     /** Has requests noted as events, and waited for by collections, while there is a member. */

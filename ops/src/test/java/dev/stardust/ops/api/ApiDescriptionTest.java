@@ -48,13 +48,17 @@ class ApiDescriptionTest {
                     {"to": "a            | no JSON
                     """)
     void aWrongRequestIsToldByItsField(String body, String reason) {
-        ClusterException refused = assertThrows(ClusterException.class, () -> Requests.read(body, Vms.Migrate.class));
+        ClusterException refused = assertThrows(ClusterException.class, () -> read(body));
         assertEquals(ErrorCode.USAGE, refused.code());
         assertTrue(refused.getMessage().contains(reason), refused.getMessage());
     }
 
     @Test
     void aFieldOfANewerVersionIsLeftAlone() {
-        assertDoesNotThrow(() -> Requests.read("{\"to\": \"a\", \"newer\": 1}", Vms.Migrate.class));
+        assertDoesNotThrow(() -> read("{\"to\": \"a\", \"newer\": 1}"));
+    }
+
+    private static Vms.Migrate read(String body) {
+        return Requests.read(body, Vms.Migrate.class, new UnknownInput(Vms.MIGRATE, false));
     }
 }

@@ -16,6 +16,21 @@ public final class EditDistance {
         return nearest == null ? "" : "; did you mean " + nearest + "?";
     }
 
+    /** Whether a word is the known one, or differs only by a typing error. Very short names must match exactly. */
+    public static boolean isTypo(String word, String known) {
+        int allowed = known.length() < 4 ? 0 : known.length() < 8 ? 1 : 2;
+        if (Math.abs(word.length() - known.length()) > allowed) {
+            return false;
+        }
+        for (int i = 1; i < known.length(); i++) {
+            String swapped = known.substring(0, i - 1) + known.charAt(i) + known.charAt(i - 1) + known.substring(i + 1);
+            if (allowed > 0 && word.equals(swapped)) {
+                return true;
+            }
+        }
+        return between(word, known) <= allowed;
+    }
+
     /** The candidate that is at most half of the word's length away, or null. */
     static String nearest(String word, List<String> candidates) {
         String best = null;
