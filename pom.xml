@@ -28,6 +28,7 @@
     <!-- Modules that have tests of our own VMM (tag kvm) say so: else a JVM would be started to find none. -->
     <vmm.tests.none>true</vmm.tests.none>
     <ordinary.tests.none>false</ordinary.tests.none>
+    <alone.tests.none>false</alone.tests.none>
     <linux.tests.none>false</linux.tests.none>
     <vmm.tests.jvm>${java.home}/bin/java</vmm.tests.jvm>
     <vmm.tests.jvms>1</vmm.tests.jvms>
@@ -302,18 +303,7 @@
             <arg>-Werror</arg>
             <!-- Texts put together by invokedynamic make classes at each start: 20 ms of every command. -->
             <arg>-XDstringConcat=inline</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:ArrayRecordComponent:OFF -Xep:StringSplitter:OFF</arg>
           </compilerArgs>
-          <annotationProcessorPaths>
-            <path>
-              <groupId>com.google.errorprone</groupId>
-              <artifactId>error_prone_core</artifactId>
-              <version>${errorprone.version}</version>
-            </path>
-          </annotationProcessorPaths>
         </configuration>
       </plugin>
       <plugin>
@@ -395,6 +385,37 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- Error Prone triples the compile time. It has an output directory of its own, so that it can run beside the tests. -->
+      <id>lint</id>
+      <properties>
+        <exec.skip>true</exec.skip>
+      </properties>
+      <build>
+        <directory>${project.basedir}/target/lint</directory>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <compilerArgs combine.children="append">
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:ArrayRecordComponent:OFF -Xep:StringSplitter:OFF</arg>
+              </compilerArgs>
+              <annotationProcessorPaths>
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${errorprone.version}</version>
+                </path>
+              </annotationProcessorPaths>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <id>java-that-warns</id>
       <activation>

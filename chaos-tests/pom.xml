@@ -41,6 +41,8 @@
             <id>default-test</id>
             <configuration>
               <excludedGroups>alone,linux,linux-portable,${excludedGroups}</excludedGroups>
+              <!-- The same on every host, and the long DemoTest starts early. -->
+              <runOrder>alphabetical</runOrder>
               <!-- Some have emulated guests on any host, the demo six. -->
               <rerunFailingTestsCount>1</rerunFailingTestsCount>
             </configuration>
@@ -55,6 +57,7 @@
             <configuration>
               <forkCount>1</forkCount>
               <rerunFailingTestsCount>1</rerunFailingTestsCount>
+              <skip>${alone.tests.none}</skip>
               <groups>alone</groups>
               <reportsDirectory>${project.build.directory}/surefire-reports/alone</reportsDirectory>
             </configuration>

@@ -20,24 +20,30 @@ main_sources() {
 
 built() { [ -e "$STAMP" ]; }
 
-build() {
-  local sources
+# Builds the product if a source has changed. The optional command runs afterwards, while the class archives are created.
+build() { # [command...]
+  local sources beside status=0
   mapfile -t sources < <(main_sources)
   if built && [ -z "$(newer_sources "$STAMP" "${sources[@]}")" ]; then
-    return 0
+    "$@"
+    return
   fi
   preflight_build
   echo "stardust: building (the first time fetches libraries from Maven Central)"
   local start=$SECONDS
   rm -f "$STAMP"
-  (cd "$root" && mvn -B -q -T 2 -DskipTests -pl ops -am package) || {
+  (cd "$root" && mvn -B -q -T 2 -Dmaven.test.skip=true -pl ops -am package) || {
     echo "stardust: the build failed; run: mvn -B -DskipTests -pl ops -am package" >&2
     exit 1
   }
   class_path >"$root/ops/target/classpath"
+  "$@" &
+  beside=$!
   dump_class_archives
   touch "$STAMP"
-  echo "stardust: built in $((SECONDS - start)) s"
+  wait "$beside" || status=$?
+  [ "$status" -ne 0 ] || echo "stardust: built in $((SECONDS - start)) s"
+  return "$status"
 }
 
 # The demo's checks, the soaks and the benchmarks live in chaos-tests.

@@ -173,6 +173,11 @@ missing_packages() { # purpose
       ;;
   esac
   case "$1" in
+    check | test)
+      command -v shellcheck >/dev/null || wanted+=(shellcheck)
+      ;;
+  esac
+  case "$1" in
     bench | test)
       command -v qemu-img >/dev/null || wanted+=(qemu-utils)
       ;;

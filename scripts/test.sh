@@ -7,7 +7,7 @@ run_tests() { # test or soak, arguments
   [ "$1" = test ] || soak=1
   shift
   if [ -n "$soak" ]; then require_terminals soak tests "$@"; else require_terminals test "$@"; fi
-  local usage="usage: stardust test [--only MODULE|CLASS|unit|demo|chaos|linux|linux-portable|store]
+  local usage="usage: stardust test [--only MODULE|CLASS|unit|lint|demo|chaos|linux|linux-portable|store]
        [--hypervisor auto|kvm|qemu] [--without-kvm] [--linux=auto|host|lab]"
   while [ $# -gt 0 ]; do
     case "$1" in
@@ -27,9 +27,9 @@ run_tests() { # test or soak, arguments
     esac
   done
   preflight test
+  [ "$only" != lint ] || exec "$root/scripts/lint.sh"
   stage "building"
-  build
-  build_tests
+  build build_tests
   place_vmm_tests
   rm -rf "$root"/*/target/surefire-reports
   local status=0
@@ -43,32 +43,42 @@ run_tests() { # test or soak, arguments
   else
     test_part "$only" || status=1
   fi
+  stage "finished after $((SECONDS / 60)) min $((SECONDS % 60)) s"
   java_tool dev.stardust.chaos.report.TestRun "$root" "$in_labs" ${only:+part} ${soak:+part} || status=1
   return "$status"
 }
 
-# All tests, also when some fail: the end tells which.
+# All tests, also when some fail: the summary lists those. Most tests wait more than they compute, so two lanes run at once.
 test_all() {
-  local status=0 labs log="$root/target/lab-tests.log"
-  maven+=(-Dmaven.test.failure.ignore=true)
+  local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
+  maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true)
   mkdir -p "$root/target"
-  # A lab takes one processor: other tests run meanwhile.
-  stage "tests of our own VMM begin beside the others; their output comes when they have ended"
+  stage "tests with labs and Linux guests run beside the others; their output is in ${log#"$root"/}"
   test_beside >"$log" 2>&1 &
-  labs=$!
+  lane=$!
   [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
   test_part unit || status=1
-  test_part linux-portable || status=1
-  stage "waiting for the tests of our own VMM"
-  wait "$labs" || status=1
-  grep -E 'Tests run:|ERROR|FAIL|Flake' "$log" || true
   maven+=(-Dlinux.tests.none=true)
-  # Not beside those: how soon a cluster settles is a matter of processors.
   test_part chaos || status=1
+  stage "waiting for the tests with labs and Linux guests"
+  wait "$lane" || status=1
+  grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
+  if [ -z "$soak" ]; then
+    nice -n 19 "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
+    lint=$!
+  fi
+  # These kill hosts and wait for the cluster to recover, which other clusters would delay.
+  maven+=(-Dordinary.tests.none=true -Dalone.tests.none=false)
+  test_part chaos || status=1
+  if [ -n "$lint" ]; then
+    stage "waiting for the lint"
+    wait "$lint" || status=1
+    cat "$lint_log"
+  fi
   return "$status"
 }
 
-# What may need a lab, one after the other; in a shell of its own.
+# The second lane: tests that may need a lab, then those with Linux guests. Runs in a subshell.
 test_beside() {
   local status=0
   maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
@@ -78,6 +88,7 @@ test_beside() {
   fi
   maven+=(-Dvmm.tests.none=true)
   test_part linux || status=1
+  test_part linux-portable || status=1
   return "$status"
 }
 

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Checks the sources and changes none: shellcheck on shell scripts, Spotless and Error Prone on all Java.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# Every shell script, by its extension or its first line, except those in scripts/lint-exempt.txt.
+shell_scripts() {
+  local file
+  find . \( -name target -o -name .git \) -prune -o -type f \( -name '*.sh' -o ! -name '*.*' \) -printf '%P\n' |
+    grep -vxFf scripts/lint-exempt.txt |
+    while IFS= read -r file; do
+      if [[ $file == *.sh ]] || head -n 1 "$file" | grep -qaE '^#!.*[/ ](ba|da)?sh( |$)'; then echo "$file"; fi
+    done
+}
+
+failed=()
+shell_scripts | xargs -d '\n' shellcheck || failed+=(shellcheck)
+mvn -B -q spotless:check || failed+=("Spotless (run './stardust check' to format the code)")
+# Not quiet: Maven would hide the warnings that fail the build.
+mvn -B -Plint test-compile | sed '/^\[INFO\]/d' || failed+=("Error Prone")
+
+if [ "${#failed[@]}" -gt 0 ]; then
+  printf 'stardust: the lint failed: %s\n' "${failed[@]}" >&2
+  exit 1
+fi
+echo "stardust: the lint passed: shellcheck, Spotless, Error Prone"
