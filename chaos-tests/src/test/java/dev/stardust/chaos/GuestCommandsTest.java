@@ -66,9 +66,7 @@ class GuestCommandsTest {
         String kernel = TestGuest.extract(folder).toString();
         cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name())
                 .ok();
-        Path program = folder.resolve("stardust-agent");
-        Path source = Cli.home().resolve("vm-actor/src/agent/build.sh");
-        External.run(60, List.of(source.toString(), program.toString()));
+        Path program = Cli.home().resolve("vm-actor/target/classes/dev/stardust/vm/agent/stardust-agent");
         Path socket = host.vmFolder("web").resolve("agent.sock");
         Files.deleteIfExists(socket); // QEMU has put its own port there.
         startAgent(program, socket);

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.report.GuestRunner;
-import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.worker.ArrivingRam;
@@ -69,15 +68,13 @@ class LazyStartTest {
     }
 
     private Cli.Answer there(String... words) throws Exception {
-        return Cli.of(nodes, node).run(JvmOptions.ofNative(), words);
+        return Cli.of(nodes, node).run(words);
     }
 
     private byte[] packed(String vm) throws Exception {
         String key = folder.resolve("alice").toString();
         there("bundle", "keygen", key).ok();
-        pair.cli()
-                .run(JvmOptions.ofNative(), "pack", vm, "-o", file().toString(), "--sign", key)
-                .ok();
+        pair.cli().run("pack", vm, "-o", file().toString(), "--sign", key).ok();
         pair.remove(vm);
         Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"));
         return Files.readAllBytes(file());

@@ -61,11 +61,11 @@ class PortableBundleTest {
     }
 
     private static Cli.Answer here(String... words) throws Exception {
-        return pair.cli().run(JvmOptions.ofNative(), words);
+        return pair.cli().run(words);
     }
 
     private static Cli.Answer there(String... words) throws Exception {
-        return Cli.of(elsewhere, node).run(JvmOptions.ofNative(), words);
+        return Cli.of(elsewhere, node).run(words);
     }
 
     private static String shellThere(String vm, String script) throws Exception {

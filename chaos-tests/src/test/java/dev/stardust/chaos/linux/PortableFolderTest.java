@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -115,15 +114,13 @@ class PortableFolderTest {
         assertEquals("meanwhile", pair.shell("shared", "cat /ro/mine; echo inside >/root/own"));
 
         String file = host.resolve("shared.smolmachine").toString();
-        pair.cli()
-                .run(JvmOptions.ofNative(), "pack", "shared", "-o", file)
-                .refused(6, "packed only once it is stopped");
+        pair.cli().run("pack", "shared", "-o", file).refused(6, "packed only once it is stopped");
         pair.cli().run("stop", "shared").ok();
         pair.cli().run("clone", "shared").refused(6, "a folder of its host");
-        pair.cli().run(JvmOptions.ofNative(), "pack", "shared", "-o", file).ok();
+        pair.cli().run("pack", "shared", "-o", file).ok();
         pair.remove("shared");
         Cli.Answer run = pair.cli()
-                .run(JvmOptions.ofNative(), "run", file, "-v", folder.resolve("d") + ":/data")
+                .run("run", file, "-v", folder.resolve("d") + ":/data")
                 .ok();
         assertTrue(run.err().contains("it ran with -v FOLDER:/data -v FOLDER:/ro:ro,"), run.toString());
         assertEquals("inside\nfile\n", pair.shell("shared", "cat /root/own; ls /data; ls /ro"));

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.file.Tool;
-import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
@@ -158,7 +157,7 @@ class PortableVolumeTest {
 
     private static String exportedFact(String volume, Path folder) throws Exception {
         String file = folder.resolve(volume).toString();
-        pair.cli().run(JvmOptions.ofNative(), "volume", "export", volume, file).ok();
+        pair.cli().run("volume", "export", volume, file).ok();
         External.run(60, List.of(Tool.ofSystem("e2fsck"), "-fn", file));
         return External.run(60, List.of(Tool.ofSystem("debugfs"), "-R", "cat /fact", file))
                 .replaceFirst("debugfs .*\n", "");

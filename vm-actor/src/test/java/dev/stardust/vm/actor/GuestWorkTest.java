@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.agent.FakeAgent;
+import dev.stardust.vm.agent.TestAgent;
 import dev.stardust.vm.spec.Workload;
 import java.io.ByteArrayOutputStream;
 import java.io.RandomAccessFile;
@@ -52,13 +53,7 @@ class GuestWorkTest {
 
     @BeforeAll
     static void build() throws Exception {
-        program = built.resolve("stardust-agent");
-        assertEquals(
-                0,
-                new ProcessBuilder("src/agent/build.sh", program.toString())
-                        .inheritIO()
-                        .start()
-                        .waitFor());
+        program = TestAgent.copy(built);
     }
 
     @BeforeEach

@@ -47,7 +47,7 @@ final class GuestAgentTest {
 
     @BeforeAll
     static void build() throws Exception {
-        program = TestAgent.build(built);
+        program = TestAgent.copy(built);
         io = Executors.newCachedThreadPool();
     }
 

@@ -34,7 +34,7 @@ final class SetUpTest {
 
     @Test
     void namesServersAndMemoryAreThereAndTheRootIsReadOnlyWhileOthersLinesStay() throws Exception {
-        Path program = TestAgent.build(dir);
+        Path program = TestAgent.copy(dir);
         Path etc = Files.createDirectories(dir.resolve("etc"));
         Files.writeString(etc.resolve("hosts"), "127.0.0.1 localhost\n10.9.9.9 gone # stardust\n10.0.0.1 mine");
         Files.writeString(etc.resolve("passwd"), "root:x:0:0:root:/root:/bin/sh\n");

@@ -2,17 +2,19 @@ package dev.stardust.vm.agent;
 
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /** A guest's agent as a process of this host, reached by a unix socket. */
-final class TestAgent implements AutoCloseable {
+public final class TestAgent implements AutoCloseable {
     private static final long LIMIT_S = 20;
 
     private final Process process;
@@ -23,7 +25,16 @@ final class TestAgent implements AutoCloseable {
         this.socket = socket;
     }
 
-    /** Builds the agent with those flags of the compiler more. */
+    /** Copies the agent that the build has compiled into {@code folder}. */
+    public static Path copy(Path folder) throws IOException {
+        Path program = folder.resolve("stardust-agent");
+        try (InputStream in = GuestAgent.class.getResourceAsStream("stardust-agent")) {
+            Files.copy(in, program);
+        }
+        return Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwxr-xr-x"));
+    }
+
+    /** Compiles the agent again, with additional compiler flags. */
     static Path build(Path folder, String... flags) throws IOException, InterruptedException {
         Path program = folder.resolve("stardust-agent");
         List<String> command = new ArrayList<>(List.of("src/agent/build.sh", program.toString()));

@@ -40,7 +40,7 @@ final class WorkloadTest {
 
     @BeforeAll
     static void build() throws Exception {
-        program = TestAgent.build(built);
+        program = TestAgent.copy(built);
     }
 
     @BeforeEach

@@ -1,10 +1,10 @@
 package dev.stardust.vm.network;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.TestAgent;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
@@ -24,14 +24,8 @@ class CloneNetworkTest {
 
     @Test
     void aCloneTakesAddressesOfItsOwnOnce() throws Exception {
-        Path program = folder.resolve("agent");
+        Path program = TestAgent.copy(folder);
         Path socket = folder.resolve("socket");
-        assertEquals(
-                0,
-                new ProcessBuilder("src/agent/build.sh", program.toString())
-                        .inheritIO()
-                        .start()
-                        .waitFor());
         try (Netns guest = new Netns("clone");
                 Netns outside = new Netns("outside")) {
             for (String card : List.of("eth0", "eth1")) {
