@@ -45,10 +45,10 @@
     <pekko.version>1.7.0</pekko.version>
     <picocli.version>4.7.7</picocli.version>
     <bouncycastle.version>1.80.2</bouncycastle.version>
-    <ratis.version>3.2.0</ratis.version>
+    <ratis.version>3.3.0</ratis.version>
     <scala.bin>2.13</scala.bin>
     <scala.version>2.13.18</scala.version>
-    <slf4j.version>2.0.17</slf4j.version>
+    <slf4j.version>2.0.18</slf4j.version>
     <zstd.version>1.5.7-4</zstd.version>
     <!-- Agrona reads jdk.internal.misc.Unsafe; java.util.zip lets it hand buffers to CRC32C without a copy. -->
     <jvm.opens>--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-opens=java.base/java.util.zip=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.opens>

@@ -90,7 +90,11 @@ class HostsComeAndGoTest {
                 LocalCluster.await("its node ends", LIMIT_MS, () -> LocalCluster.nodeProcesses(leaving)
                         .isEmpty());
             }
-            assertTrue(Files.readString(last.data().resolve("node.log")).contains("votes from now on"));
+            LocalCluster.await("the former listener leads", LIMIT_MS, () -> nodes.client(last)
+                    .get("/cluster")
+                    .path("leader")
+                    .asText()
+                    .equals("node-4"));
             assertEquals(6, nodes.start(second).waitFor());
             cli.run("run", "--name", "new", "--memory", "32MiB", "--image", "unread", "--args", GUEST)
                     .ok();

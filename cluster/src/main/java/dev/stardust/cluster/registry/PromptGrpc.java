@@ -5,6 +5,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
 import org.apache.ratis.grpc.server.GrpcLogAppender;
+import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.rpc.RpcFactory;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
@@ -13,7 +14,7 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 
 /**
- * Ratis's gRPC, with reads that do not wait for the next regular heartbeat. For a read Ratis 3.2 asks for a heartbeat and only then notes
+ * Ratis's gRPC, with reads that do not wait for the next regular heartbeat. For a read Ratis asks for a heartbeat and only then notes
  * which answers will count (ReadIndexHeartbeats): one that is sent in between does not, which costs half a second. So more are asked for.
  * Public only because Ratis makes it by its name.
  */
@@ -28,6 +29,11 @@ public final class PromptGrpc implements RpcType {
     @Override
     public RpcFactory newFactory(Parameters parameters) {
         return new GrpcFactory(parameters) {
+            @Override
+            public GrpcServices newRaftServerRpc(RaftServer server) {
+                return super.newRaftServerRpc(RecipientCheck.around(server));
+            }
+
             @Override
             public LogAppender newLogAppender(RaftServer.Division server, LeaderState state, FollowerInfo follower) {
                 return new Appender(server, state, follower);

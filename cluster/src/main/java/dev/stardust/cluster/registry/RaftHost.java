@@ -94,6 +94,7 @@ final class RaftHost {
                     .setStateMachineRegistry(id -> new RegistryStateMachine(view))
                     .build();
             fresh.start();
+            stopElectionTimerOfListener(fresh.getDivision(groupId));
             metaFiles.keep();
             return fresh;
         } catch (IOException | RuntimeException e) {
@@ -106,6 +107,25 @@ final class RaftHost {
                             + cause.getMessage(),
                     cause);
         }
+    }
+
+    /**
+     * Ratis 3.3 promotes a listener under the server's lock and there waits for the thread of its election timer, which takes the same lock
+     * whenever it wakes: a deadlock. A listener has no use for that thread, and the promotion starts a new one.
+     */
+    private static void stopElectionTimerOfListener(RaftServer.Division division) {
+        // Listed first: a promotion in between then cannot make it the timer of a voter that is stopped.
+        List<Thread> timers = electionTimers(division);
+        if (division.getInfo().isListener()) {
+            timers.forEach(Thread::interrupt);
+        }
+    }
+
+    static List<Thread> electionTimers(RaftServer.Division division) {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> division.getThreadGroup().equals(thread.getThreadGroup())
+                        && thread.getName().endsWith("FollowerState"))
+                .toList();
     }
 
     static RaftPeer toRaft(RaftSettings.Peer peer) {
@@ -157,10 +177,7 @@ final class RaftHost {
         }
     }
 
-    /**
-     * A server of Ratis 3.2 that started as a listener gives no vote until it starts again. Nor does one that joined as a listener: it is
-     * STARTING for ever, as one that joins to vote is for a moment.
-     */
+    /** A server that joined as a listener gives no vote until it restarts: it stays STARTING, as one that joins to vote is for a moment. */
     private boolean wasPromoted() {
         boolean before = mute;
         mute = isMute();
@@ -169,14 +186,14 @@ final class RaftHost {
 
     private boolean isMute() {
         return division()
-                .filter(d -> (d.getInfo().isListener() || d.getInfo().getLifeCycleState() == LifeCycle.State.STARTING)
+                .filter(d -> d.getInfo().getLifeCycleState() == LifeCycle.State.STARTING
                         && d.getRaftConf().getLogEntryIndex() <= d.getRaftLog().getFlushIndex()
                         && RaftMembers.Membership.of(d.getRaftConf()).votes(settings.peerId()))
                 .isPresent();
     }
 
     /**
-     * Every second. A server of Ratis 3.2 that has become a listener while it ran takes itself for a follower: when a leader falls silent
+     * Every second. A Ratis server that has become a listener while it ran takes itself for a follower: when a leader falls silent
      * it stands, finds that it has no vote, and closes, just when its host needs the next leader for its lease.
      */
     void standOnlyAsVoter() {

@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ratis's files of a peer's term and vote, and of the members. On a full disk Ratis 3.2 puts an empty file in the place of either, and
+ * Ratis's files of a peer's term and vote, and of the members. On a full disk Ratis puts an empty file in the place of either, and
  * never starts again. A second name, which takes no space, keeps what each had before.
  */
 final class RaftMetaFiles {

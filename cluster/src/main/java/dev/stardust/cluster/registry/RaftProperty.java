@@ -15,6 +15,8 @@ final class RaftProperty {
     /** One attempt of a request; the registry itself retries up to its deadline. */
     static final long ATTEMPT_MS = 5_000;
 
+    private static final long SNAPSHOT_CHUNK_MS = 15_000;
+
     private RaftProperty() {}
 
     static RaftProperties of(RaftSettings settings) {
@@ -68,6 +70,11 @@ final class RaftProperty {
         // Snapshots are written beside the log's progress; a stop does not wait for one, a start replays instead.
         RaftServerConfigKeys.Snapshot.setTriggerWhenStopEnabled(p, false);
         RaftServerConfigKeys.Snapshot.setTriggerWhenRemoveEnabled(p, false);
+        // A snapshot is sent in chunks of 16 MB. The default, eight at once and 3 s for each, overtaxes a node's heap
+        // and slow networks.
+        // The chunks stay that large because older nodes can install only a snapshot of one chunk.
+        GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(p, 2);
+        GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(p, ms(SNAPSHOT_CHUNK_MS));
     }
 
     private static TimeDuration ms(long n) {

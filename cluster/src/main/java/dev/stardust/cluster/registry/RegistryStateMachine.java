@@ -51,15 +51,19 @@ final class RegistryStateMachine extends BaseStateMachine {
         return logFailed;
     }
 
-    /** Ratis pauses before it installs a snapshot; without this transition the server closes itself instead. */
+    /**
+     * Ratis reloads only a paused state machine. It may pause again before that: 3.2 does so for every chunk of a snapshot, and every
+     * version does when an installation is repeated.
+     */
     @Override
-    public void pause() {
-        getLifeCycle().transition(LifeCycle.State.PAUSING);
-        getLifeCycle().transition(LifeCycle.State.PAUSED);
+    public synchronized void pause() {
+        if (getLifeCycle().compareAndTransition(LifeCycle.State.RUNNING, LifeCycle.State.PAUSING)) {
+            getLifeCycle().transition(LifeCycle.State.PAUSED);
+        }
     }
 
     @Override
-    public void reinitialize() throws IOException {
+    public synchronized void reinitialize() throws IOException {
         load();
         if (getLifeCycleState() == LifeCycle.State.PAUSED) {
             getLifeCycle().transition(LifeCycle.State.STARTING);

@@ -69,9 +69,12 @@ final class SnapshotFiles {
         Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
         RegistrySnapshot.write(state, temporary);
         MD5Hash md5 = MD5FileUtil.computeMd5ForFile(temporary.toFile());
-        // Ratis needs the digest beside the file when it sends it: it must be there when the file appears.
-        MD5FileUtil.saveMD5File(file.toFile(), md5);
+        // In this order: Ratis deletes a digest without a snapshot at any time, and at its start skips a snapshot
+        // without a digest.
+        // Both must be durable before the log is cut.
         DurableFiles.publish(temporary, file);
+        MD5FileUtil.saveMD5File(file.toFile(), md5);
+        DurableFiles.syncFolder(file.toAbsolutePath().getParent());
         storage.updateLatestSnapshot(new SingleFileSnapshotInfo(new FileInfo(file, md5), upTo));
         return upTo.getIndex();
     }

@@ -25,6 +25,10 @@ import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.exceptions.StateMachineException;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.apache.ratis.statemachine.StateMachine;
+import org.apache.ratis.util.LifeCycle;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -371,6 +375,85 @@ class RaftRegistryTest {
         RaftRegistry four = peers.start(peers.joining("n4"));
         assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n4", peers.address("n4"))));
         assertEquals("after", get(four.current()).under("k0").get(0).value());
+    }
+
+    @Test
+    void aPeerCatchesUpWithARegistryOf50Megabytes() throws Exception {
+        int values = 800;
+        peers = new TestPeers(dir.resolve("large"), values / 10, 60_000);
+        RaftRegistry one = peers.cluster(1).get(0);
+        String large = "x".repeat(RegistryLimits.MAX_VALUE_BYTES);
+        for (int first = 0; first < values; first += 10) {
+            List<Op> puts = IntStream.range(first, first + 10)
+                    .<Op>mapToObj(i -> new Op.Put("large/" + i, large))
+                    .toList();
+            get(one.commit(new Txn("from-" + first, List.of(), puts)));
+        }
+        until("the values are in a snapshot, and the log is cut", () -> {
+            get(one.commit(TestPeers.put("filler", "")));
+            return snapshotBytes(one) > 50_000_000 && logStart("n1") > 0;
+        });
+
+        RaftRegistry two = peers.start(peers.joining("n2"));
+        assertEquals(RaftRegistry.Role.VOTER, get(one.addPeer("n2", peers.address("n2"))));
+        assertTrue(get(two.commit(TestPeers.put("after", "y"))).applied());
+        assertEquals(
+                Collections.nCopies(values, large), values(get(two.current()).under("large/")));
+        assertTrue(snapshotBytes(two) > 50_000_000);
+    }
+
+    private static long snapshotBytes(RaftRegistry registry) {
+        SnapshotInfo latest =
+                registry.host().division().orElseThrow().getStateMachine().getLatestSnapshot();
+        return latest == null ? 0 : latest.getFiles().get(0).getFileSize();
+    }
+
+    @Test
+    void theStateMachineMayBePausedAgainBeforeItIsReloaded() throws Exception {
+        RaftRegistry one = peers.start(peers.first("n1"));
+        StateMachine machine = one.host().division().orElseThrow().getStateMachine();
+        machine.pause();
+        machine.pause();
+        assertEquals(LifeCycle.State.PAUSED, machine.getLifeCycleState());
+        machine.reinitialize();
+        assertEquals(LifeCycle.State.RUNNING, machine.getLifeCycleState());
+    }
+
+    @Test
+    void aRestartedListenerIsPromotedAndElectsTheNextLeader() throws Exception {
+        RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
+        RaftRegistry joined = peers.start(peers.joining("n2"));
+        assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n2", peers.address("n2"))));
+        get(one.commit(TestPeers.put("k", "before")));
+        get(joined.current());
+        peers.close();
+        one = peers.start(peers.first("n1").existing());
+        RaftRegistry two = peers.start(peers.joining("n2").existing());
+        RaftServer.Division division = two.host().division().orElseThrow();
+        assertTrue(division.getInfo().isListener());
+        until("no election timer can block the promotion", () -> RaftHost.electionTimers(division)
+                .isEmpty());
+
+        get(one.removePeer("nobody", List.of("n2")));
+        until(
+                "n2 has an election timer",
+                () -> RaftHost.electionTimers(division).size() == 1);
+        get(one.removePeer("n1"));
+        until("n2 leads", () -> two.leaderTerm().isPresent());
+        assertEquals(List.of("before"), values(get(two.current()).under("k")));
+    }
+
+    @Test
+    void aNewPeerAtTheAddressOfADeadVoterDoesNotAnswerForIt() throws Exception {
+        peers = new TestPeers(dir, 1_000, 3_000);
+        RaftRegistry one = peers.cluster(2).get(0);
+        peers.stop("n2");
+        RaftRegistry newcomer =
+                peers.start(RaftSettings.joining("n3", peers.address("n2"), peers.group, peers.folder("n3")));
+        CompletableFuture<TxnResult> write =
+                one.commit(TestPeers.put("k", "by one voter of two")).toCompletableFuture();
+        assertThrows(ExecutionException.class, () -> get(write));
+        assertEquals(List.of(), newcomer.voters(), "it has been sent no log");
     }
 
     private long logStart(String id) {
