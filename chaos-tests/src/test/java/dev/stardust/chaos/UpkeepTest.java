@@ -354,6 +354,8 @@ class UpkeepTest {
         operator.type("deployment rm shop").refused(4, "--force");
         operator.out("deployment rm --force shop");
         assertFalse(operator.out("deployment ls").contains("shop"));
+        JsonNode quota = cluster.api().post("/deployments/shop/quota", Map.of());
+        assertEquals(0, quota.path("memoryMib").asInt(-1), "a later deployment of that name inherits no quota");
     }
 
     @Test

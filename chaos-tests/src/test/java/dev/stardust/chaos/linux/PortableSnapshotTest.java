@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -318,6 +319,53 @@ class PortableSnapshotTest {
                 .ok()
                 .out();
         assertTrue(said.contains("devices cannot go on without the memory"), said);
+    }
+
+    @Test
+    void pruneKeepsWhatIsNeededAndANamesakeInheritsNoSnapshots(@TempDir Path folder) throws Exception {
+        Cli cli = pair.cli();
+        Path file = Files.writeString(
+                folder.resolve("heir.yaml"),
+                "name: heir\nvms: [{name: heir, memory: 32MiB, restart: always, restartFrom: snapshot, snapshots: {every: 1d}}]");
+        cli.run("deploy", file.toString()).ok();
+        for (String name : List.of("gold", "needed", "old", "last")) {
+            cli.run("snapshot", "create", "heir", "--name", name).ok();
+        }
+        cli.run("snapshot", "protect", "gold").ok();
+        cli.run("snapshot", "restore", "heir", "needed").ok();
+
+        Cli.Answer dry = cli.run("snapshot", "prune", "heir", "--keep-last", "1", "--dry-run")
+                .ok();
+        assertEquals("would remove old\n", dry.out());
+        assertTrue(dry.err().contains("keeping gold") && dry.err().contains("keeping needed"), dry.err());
+        assertEquals(
+                "old\n",
+                cli.run("snapshot", "prune", "heir", "--keep-last", "1").ok().out());
+        cli.run("snapshot", "rm", "needed").refused(4, "restarts from it");
+        cli.run("snapshot", "rm", "--force", "gold").refused(4, "it is protected");
+        cli.run("snapshot", "unprotect", "gold").ok();
+        assertEquals(
+                "gold\nneeded\n",
+                cli.run("snapshot", "prune", "heir", "--keep-last", "1", "--force")
+                        .ok()
+                        .out());
+        assertFalse(cli.run("snapshot", "ls").ok().out().contains("earlier VM"));
+
+        cli.run("deployment", "rm", "--force", "heir").ok();
+        cli.run("run", "-d", "--name", "heir", "--memory", "32MiB").ok();
+        assertTrue(cli.run("snapshot", "ls").ok().out().contains("earlier VM"));
+        assertEquals(
+                "",
+                cli.run("snapshot", "prune", "heir", "--keep-last", "0").ok().out());
+        cli.run("snapshot", "diff", "last").refused(4, "belongs to an earlier VM");
+        String id =
+                pair.nodes().client(pair.first()).get("/vms/heir").path("id").asText();
+        String said =
+                cli.run("snapshot", "restore", "--forget", "heir", "last").ok().out();
+        assertTrue(said.contains("belongs to an earlier VM named heir"), said);
+        assertEquals(
+                id,
+                pair.nodes().client(pair.first()).get("/vms/heir").path("id").asText("none"));
     }
 
     private static void assertRefused(int code, String words, String... command) throws Exception {

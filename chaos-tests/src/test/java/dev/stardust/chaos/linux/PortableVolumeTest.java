@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
@@ -152,7 +153,15 @@ class PortableVolumeTest {
         Path cut = folder.resolve("books");
         External.run(60, List.of("truncate", "-s", "3M", cut.toString()));
         cli.fed(cut, "volume", "import", "cut", "-").refused(6, "ends before its file system");
+        cli.run("volume", "snapshot", "far").ok();
+        assertFalse(cli.run("volume", "ls", "--snapshots").ok().out().contains("earlier"));
         cli.run("volume", "rm", "books", "far").ok();
+
+        cli.run("volume", "create", "far").ok();
+        assertTrue(cli.run("volume", "ls", "--snapshots").ok().out().contains("earlier volume"));
+        String said = cli.run("volume", "reset", "--forget", "far", "1").ok().out();
+        assertTrue(said.contains("belongs to an earlier volume"), said);
+        cli.run("volume", "rm", "far", "far@1").ok();
     }
 
     private static String exportedFact(String volume, Path folder) throws Exception {

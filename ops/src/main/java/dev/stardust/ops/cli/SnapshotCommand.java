@@ -10,12 +10,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "snapshot",
@@ -28,7 +28,9 @@ import picocli.CommandLine.Parameters;
             SnapshotDiffCommand.class,
             SnapshotCommand.Restore.class,
             SnapshotCommand.Remove.class,
-            SnapshotCommand.Prune.class,
+            SnapshotPruneCommand.class,
+            SnapshotCommand.Protect.class,
+            SnapshotCommand.Unprotect.class,
             SnapshotFileCommands.Export.class,
             SnapshotFileCommands.Import.class
         })
@@ -68,15 +70,25 @@ final class SnapshotCommand {
                 description = "zstd level from 1 (fast) to 19 (small) (default: its host's)")
         private Integer level;
 
+        @Spec
+        private CommandSpec spec;
+
         @Override
         Snapshot ask(ApiClient client) {
-            return Jobs.run(
+            Snapshot made = Jobs.run(
                     client,
                     Snapshots.CREATE,
                     new Snapshots.Create(name, message, quiesce, type, level),
                     vm,
                     state -> {},
                     vm);
+            if (made.notes().contains(Snapshots.UNFLUSHED)) {
+                PrintWriter err = spec.commandLine().getErr();
+                err.println("warning: " + made.name() + " may lack recent writes, because the guest of " + vm
+                        + " did not flush its file systems. Leave out --type to save them with the memory.");
+                err.flush();
+            }
+            return made;
         }
 
         @Override
@@ -100,7 +112,7 @@ final class SnapshotCommand {
 
         @Override
         void show(PrintWriter out, Snapshot[] snapshots) {
-            TextTable table = new TextTable("NAME", "VM", "MADE", "MEMORY", "OWN SIZE", "MESSAGE");
+            TextTable table = new TextTable("NAME", "VM", "MADE", "MEMORY", "OWN SIZE", "NOTES", "MESSAGE");
             Map<String, List<Snapshot>> children = new TreeMap<>();
             List<String> names = Arrays.stream(snapshots).map(Snapshot::name).toList();
             for (Snapshot each : snapshots) {
@@ -132,6 +144,7 @@ final class SnapshotCommand {
                         time(each.made()),
                         memory(each),
                         Units.bytes(each.ownBytes()),
+                        String.join(", ", each.notes()),
                         each.message());
                 addBelow(each.name(), at, children, table);
             }
@@ -149,7 +162,7 @@ final class SnapshotCommand {
     }
 
     /** Those of a VM, or all if it is null, the oldest first. */
-    private static Snapshot[] of(ApiClient client, String vm) {
+    static Snapshot[] of(ApiClient client, String vm) {
         return Arrays.stream(client.ask(Snapshots.LIST, null))
                 .filter(each -> vm == null || each.vm().equals(vm))
                 .toArray(Snapshot[]::new);
@@ -199,59 +212,67 @@ final class SnapshotCommand {
                     ? " is as it was at " + done.snapshot()
                     : " boots from its disks, not from " + done.snapshot() + ": " + done.booted();
             out.println(done.vm() + now + kept(done));
+            if (done.earlierVm() != null) {
+                out.println("Snapshot " + done.snapshot() + " belongs to an earlier VM named " + done.vm() + "."
+                        + (done.booted() == null ? " The present VM now has the disks and settings of that VM." : ""));
+            }
         }
     }
 
-    /** Removes snapshots and tells which. */
-    private abstract static class Removal extends AskCommand<Named[]> {
+    /** Changes each of the named snapshots and prints the names. */
+    private abstract static class ForEach extends AskCommand<Named[]> {
+        @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
+        private List<String> snapshots;
+
+        abstract Named change(ApiClient client, String snapshot);
+
         @Override
-        final void show(PrintWriter out, Named[] removed) {
-            Arrays.stream(removed).forEach(each -> out.println(each.name()));
+        final Named[] ask(ApiClient client) {
+            return snapshots.stream().map(name -> change(client, name)).toArray(Named[]::new);
         }
+
+        @Override
+        final void show(PrintWriter out, Named[] changed) {
+            Arrays.stream(changed).forEach(each -> out.println(each.name()));
+        }
+    }
+
+    static Named remove(ApiClient client, String snapshot, boolean force) {
+        return client.askWith(force ? "force=true" : "", Snapshots.REMOVE, null, snapshot);
     }
 
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
             description = "Removes snapshots; others, and VMs that came of them, stay whole.")
-    static final class Remove extends Removal {
-        @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
-        private List<String> snapshots;
+    static final class Remove extends ForEach {
+        @Option(
+                names = {"-f", "--force"},
+                description = "Also remove a snapshot that its VM would fail over from.")
+        private boolean force;
 
         @Override
-        Named[] ask(ApiClient client) {
-            return snapshots.stream()
-                    .map(name -> client.ask(Snapshots.REMOVE, null, name))
-                    .toArray(Named[]::new);
+        Named change(ApiClient client, String snapshot) {
+            return remove(client, snapshot, force);
         }
     }
 
     @Command(
-            name = "prune",
+            name = "protect",
             mixinStandardHelpOptions = true,
-            description = "Removes all snapshots of a VM but the newest.")
-    static final class Prune extends Removal {
-        @Parameters(paramLabel = "VM")
-        private String vm;
-
-        @Option(names = "--keep-last", paramLabel = "N", required = true, description = "how many to keep")
-        private int keep;
-
+            description = "Protect snapshots from 'rm', 'prune' and schedules.")
+    static final class Protect extends ForEach {
         @Override
-        Named[] ask(ApiClient client) {
-            if (keep < 0) {
-                throw new CliException(CliException.USAGE, "--keep-last is a number from 0 on, not " + keep);
-            }
-            Snapshot[] all = of(client, vm);
-            // Those without disks are counted apart: they stand in for none that has them.
-            return Arrays.stream(all)
-                    .collect(Collectors.groupingBy(
-                            each -> Objects.toString(each.part(), ""), TreeMap::new, Collectors.toList()))
-                    .values()
-                    .stream()
-                    .flatMap(alike -> alike.stream().limit(Math.max(0, alike.size() - keep)))
-                    .map(old -> client.ask(Snapshots.REMOVE, null, old.name()))
-                    .toArray(Named[]::new);
+        Named change(ApiClient client, String snapshot) {
+            return client.ask(Snapshots.PROTECT, null, snapshot);
+        }
+    }
+
+    @Command(name = "unprotect", mixinStandardHelpOptions = true, description = "Allow snapshots to be removed again.")
+    static final class Unprotect extends ForEach {
+        @Override
+        Named change(ApiClient client, String snapshot) {
+            return client.ask(Snapshots.UNPROTECT, null, snapshot);
         }
     }
 }

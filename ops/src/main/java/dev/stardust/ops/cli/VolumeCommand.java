@@ -109,10 +109,13 @@ final class VolumeCommand {
                 throw new CliException(CliException.USAGE, "name one snapshot: leave --to out");
             }
             String to = snapshot == null ? option : snapshot;
-            String kept = Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name)
-                    .kept();
+            Volumes.WentBack done =
+                    Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name);
             out().println(name + " is as it was " + (to == null ? "made" : "at " + to)
-                    + (kept == null ? "" : "; how it was before is kept as " + kept));
+                    + (done.kept() == null ? "" : "; how it was before is kept as " + done.kept()));
+            if (done.earlierVolume() != null) {
+                out().println("Snapshot " + to + " belongs to an earlier volume, which has been removed.");
+            }
         }
 
         @Override

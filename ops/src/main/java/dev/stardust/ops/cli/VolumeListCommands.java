@@ -137,12 +137,13 @@ final class VolumeListCommands {
         }
 
         private static void showSnapshots(PrintWriter out, JsonNode all) {
-            TextTable table = new TextTable("NAME", "MADE", "SIZE");
+            TextTable table = new TextTable("NAME", "MADE", "SIZE", "NOTES");
             for (JsonNode each : all) {
                 table.row(
                         each.path("name").asText(),
                         SnapshotCommand.time(each.path("made").asText()),
-                        Units.bytes(each.path("sizeBytes").asLong()));
+                        Units.bytes(each.path("sizeBytes").asLong()),
+                        each.path("earlierVolume").asBoolean() ? "earlier volume" : "");
             }
             table.print(out);
         }

@@ -14,6 +14,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.scheduler.actor.VolumeRemoval;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -116,7 +117,7 @@ public record Departures(Member member) {
         lost.vms()
                 .forEach(
                         vm -> done(member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo))));
-        lost.volumes().forEach(volume -> write(List.of(Kind.VOLUMES.delete(volume))));
+        lost.volumes().forEach(volume -> write(VolumeRemoval.forgetting(current(), volume)));
         String heir = member.identity().hostId();
         picture.volumes().forEach((volume, entry) -> {
             if (entry.host().equals(host) && !lost.volumes().contains(volume)) {

@@ -38,7 +38,30 @@ public final class Snapshots {
                     "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "What has changed since a snapshot.")
             .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/snapshots/{snapshot}", Named.class, "Forgets a snapshot; others, and VMs that came of it, stay whole.");
+            "/snapshots/{snapshot}",
+            Named.class,
+            "Removes a snapshot that is not protected; with ?force=true also one that a VM would fail over from.");
+
+    public static final Operation<Void, Named> PROTECT = Operation.post(
+            "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protects a snapshot from removal.");
+
+    public static final Operation<Void, Named> UNPROTECT = Operation.post(
+            "/snapshots/{snapshot}/unprotect", Void.class, Named.class, "Allows a snapshot to be removed again.");
+
+    /** The note of a snapshot that cannot be removed. */
+    public static final String PROTECTED = "protected";
+
+    /** The note of the snapshot that its VM restarts from if its host dies. */
+    public static final String FAILOVER = "failover";
+
+    /** The note of a snapshot that saved the state which a restore, a reset or a failover replaced. */
+    public static final String AUTOMATIC = "automatic";
+
+    /** The note of a disk snapshot that may lack recent writes. */
+    public static final String UNFLUSHED = "unflushed";
+
+    /** The note of a snapshot whose VM is not in the cluster, although another VM of that name may be. */
+    public static final String EARLIER_VM = "earlier VM";
 
     private Snapshots() {}
 
@@ -52,6 +75,8 @@ public final class Snapshots {
      * @param ownBytes what the cluster had not before
      * @param pausedUs how long the guest stood still for it
      * @param part memory or device if it holds that alone, else missing
+     * @param vmId the id of its VM; missing if that VM has none
+     * @param notes any of protected, failover, automatic, unflushed and earlier VM
      */
     public record Snapshot(
             String name,
@@ -62,7 +87,27 @@ public final class Snapshots {
             int memoryMib,
             long ownBytes,
             long pausedUs,
-            String part) {
+            String part,
+            String vmId,
+            List<String> notes) {
+        public Snapshot {
+            notes = notes == null ? List.of() : List.copyOf(notes);
+        }
+
+        /** A snapshot without notes. */
+        public Snapshot(
+                String name,
+                String vm,
+                String made,
+                String message,
+                String parent,
+                int memoryMib,
+                long ownBytes,
+                long pausedUs,
+                String part) {
+            this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, part, null, List.of());
+        }
+
         /** One with disks. */
         public Snapshot(
                 String name,
@@ -120,8 +165,14 @@ public final class Snapshots {
      * @param snapshot where to; missing for how it was made
      * @param kept the snapshot of how it was before, or missing
      * @param booted why it has booted from its disks as they were instead, or missing
+     * @param earlierVm true if the snapshot belongs to an earlier VM of the same name; else missing
      */
-    public record Restored(String vm, String snapshot, String kept, String booted) {
+    public record Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm) {
+        /** A VM that was restored from a snapshot of its own. */
+        public Restored(String vm, String snapshot, String kept, String booted) {
+            this(vm, snapshot, kept, booted, null);
+        }
+
         /** One that is as it was then. */
         public Restored(String vm, String snapshot, String kept) {
             this(vm, snapshot, kept, null);

@@ -65,8 +65,14 @@ public final class Volumes {
      *
      * @param name of a snapshot VOLUME@NAME
      * @param manifest id of the chunk that tells its chunks
+     * @param earlierVolume true for a snapshot of a volume that has been removed; else missing
      */
-    public record Moment(String name, String made, long sizeBytes, String manifest) {}
+    public record Moment(String name, String made, long sizeBytes, String manifest, Boolean earlierVolume) {
+        /** The content of a volume that exists. */
+        public Moment(String name, String made, long sizeBytes, String manifest) {
+            this(name, made, sizeBytes, manifest, null);
+        }
+    }
 
     /**
      * A snapshot to be made.
@@ -103,8 +109,14 @@ public final class Volumes {
      * A volume that went back.
      *
      * @param kept the snapshot of how it was before, or missing
+     * @param earlierVolume true if the snapshot belongs to a volume that has been removed; else missing
      */
-    public record WentBack(String name, String kept) {}
+    public record WentBack(String name, String kept, Boolean earlierVolume) {
+        /** A volume that was not reset to the snapshot of a removed volume. */
+        public WentBack(String name, String kept) {
+            this(name, kept, null);
+        }
+    }
 
     /** Its size from now on, as people write it. */
     public record Resize(@Needed String size) {}

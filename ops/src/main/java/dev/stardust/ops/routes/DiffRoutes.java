@@ -9,6 +9,8 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -59,13 +61,18 @@ final class DiffRoutes {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
             SnapshotEntry before = SnapshotDesk.find(picture, snapshot);
+            String vm = before.spec().name();
+            if (other == null && picture.vms().containsKey(vm) && !before.hasOwner(picture)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot compare snapshot " + snapshot + " with its VM: it belongs to an earlier VM named " + vm
+                                + ". To compare it with the present VM, run 'stardust snapshot create " + vm
+                                + "' and name both snapshots");
+            }
             CompletionStage<Map<String, String>> later = other != null
                     ? CompletableFuture.completedStage(held(SnapshotDesk.find(picture, other)))
                     : member.snapshots()
-                            .keep(
-                                    picture,
-                                    before.spec().name(),
-                                    new Keeping(before.spec().linux() != null, true, 0))
+                            .keep(picture, vm, new Keeping(before.spec().linux() != null, true, 0))
                             .thenApply(now -> manifests(now.spec()));
             return later.thenCompose(
                     after -> oneAtATime.run(() -> member.withFiles(() -> compare(held(before), after))));

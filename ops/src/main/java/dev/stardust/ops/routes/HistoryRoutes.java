@@ -238,7 +238,7 @@ final class HistoryRoutes {
                             .anyMatch(vm -> vm.deployment().equals(name))) {
                         throw new ClusterException(ErrorCode.CONFLICT, name + " was deployed again meanwhile");
                     }
-                    List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name)));
+                    List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     Revision.all(picture, name)
                             .keySet()
                             .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));

@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.Snapshots.Restore;
 import dev.stardust.ops.resource.Snapshots.Restored;
 import dev.stardust.ops.resource.Snapshots.Snapshot;
 import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -22,9 +23,11 @@ import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -59,13 +62,19 @@ final class SnapshotRoutes {
                 .on(Snapshots.CLONE, call -> copies(call.body(), call.job()))
                 .on(Snapshots.REMOVE, call -> node.get()
                         .snapshots()
-                        .remove(call.word("snapshot"))
-                        .thenApply(Named::new));
+                        .remove(call.word("snapshot"), call.is("force"))
+                        .thenApply(Named::new))
+                .on(Snapshots.PROTECT, call -> protect(call.word("snapshot"), true))
+                .on(Snapshots.UNPROTECT, call -> protect(call.word("snapshot"), false));
+    }
+
+    private CompletionStage<Named> protect(String name, boolean protect) {
+        return node.get().snapshots().protect(name, protect).thenApply(Named::new);
     }
 
     private CompletionStage<Snapshot[]> list() {
         return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.SNAPSHOTS).entrySet().stream()
-                .map(each -> describe(each.getKey(), each.getValue()))
+                .map(each -> describe(picture, each.getKey(), each.getValue()))
                 .sorted(Comparator.comparing(Snapshot::made).thenComparing(Snapshot::name))
                 .toArray(Snapshot[]::new));
     }
@@ -74,14 +83,14 @@ final class SnapshotRoutes {
         return node.get().catalog().shown().thenApply(picture -> {
             SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
             return new Inspected(
-                    describe(name, snapshot),
+                    describe(picture, name, snapshot),
                     VmRoutes.made(picture, snapshot.spec(), null),
                     snapshot.spec().state(),
                     snapshot.part() == null ? null : snapshot.part().devices());
         });
     }
 
-    private static Snapshot describe(String name, SnapshotEntry entry) {
+    private static Snapshot describe(Picture picture, String name, SnapshotEntry entry) {
         return new Snapshot(
                 name,
                 entry.spec().name(),
@@ -91,7 +100,29 @@ final class SnapshotRoutes {
                 entry.ran() ? entry.spec().memoryMib() : 0,
                 entry.ownBytes(),
                 entry.pausedUs(),
-                entry.part() == null ? null : entry.part().type());
+                entry.part() == null ? null : entry.part().type(),
+                entry.spec().id(),
+                notes(picture, name, entry));
+    }
+
+    private static List<String> notes(Picture picture, String name, SnapshotEntry entry) {
+        List<String> notes = new ArrayList<>();
+        if (!entry.hasOwner(picture)) {
+            notes.add(Snapshots.EARLIER_VM);
+        }
+        if (entry.has(SnapshotEntry.PROTECTED)) {
+            notes.add(Snapshots.PROTECTED);
+        }
+        if (FailoverPlan.snapshotOf(picture, entry.spec().name()).equals(Optional.of(name))) {
+            notes.add(Snapshots.FAILOVER);
+        }
+        if (entry.has(SnapshotEntry.AUTOMATIC)) {
+            notes.add(Snapshots.AUTOMATIC);
+        }
+        if (entry.has(SnapshotEntry.UNFLUSHED)) {
+            notes.add(Snapshots.UNFLUSHED);
+        }
+        return notes;
     }
 
     private CompletionStage<Snapshot> create(String vm, Create request) {
@@ -133,7 +164,10 @@ final class SnapshotRoutes {
         return part.thenApply(alone ->
                         new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false, alone))
                 .thenCompose(label -> node.get().snapshots().create(vm, how, label))
-                .thenApply(made -> describe(made.getKey(), made.getValue()));
+                .thenCompose(made -> node.get()
+                        .catalog()
+                        .shown()
+                        .thenApply(picture -> describe(picture, made.getKey(), made.getValue())));
     }
 
     private CompletionStage<Restored> restore(String vm, Restore request, Job job) {
@@ -149,12 +183,13 @@ final class SnapshotRoutes {
                                 + "' starts another VM from it");
             }
             String name = request.snapshot();
+            Boolean earlierVm = snapshot.hasOwner(picture) ? null : true;
             return keepPresent(vm, name, request.forget())
                     .thenCompose(kept -> unfit(picture, snapshot).thenCompose(why -> {
                         CompletionStage<?> started = why.isPresent()
                                 ? vms.reboot(vm)
                                 : makeAnew(vm, entry -> entry.back(snapshot.back(name), name), job);
-                        return started.thenApply(done -> new Restored(vm, name, kept, why.orElse(null)));
+                        return started.thenApply(done -> new Restored(vm, name, kept, why.orElse(null), earlierVm));
                     }));
         });
     }
@@ -190,10 +225,11 @@ final class SnapshotRoutes {
                         ErrorCode.REFUSED,
                         "VM " + vm + " is removed once it ends (--rm), which it has to on the way back: start another");
             }
+            SnapshotDesk.Label label =
+                    new SnapshotDesk.Label(null, "before it went back to " + where, false, false, null, true);
             return forget
                     ? CompletableFuture.completedStage(null)
-                    : create(vm, new Create(null, "before it went back to " + where, false, null, null))
-                            .thenApply(Snapshot::name);
+                    : node.get().snapshots().create(vm, Keeping.WHOLE, label).thenApply(Map.Entry::getKey);
         });
     }
 

@@ -81,7 +81,7 @@ final class VolumeContentRoutes {
     }
 
     private static Moment describe(String name, VolumeSnapshot kept) {
-        return new Moment(name, kept.made(), kept.sizeMib() * BYTES_PER_MIB, kept.content());
+        return new Moment(name, kept.made(), kept.sizeMib() * BYTES_PER_MIB, kept.content(), kept.orphaned());
     }
 
     private CompletionStage<Moment> export(String name) {
@@ -303,7 +303,7 @@ final class VolumeContentRoutes {
                             .thenApply(Moment::name);
             return before.thenCompose(snapshot -> ask(picture, Verb.REPLACE, name, volume, target.content())
                     .thenCompose(done -> grown(name, done, target.sizeMib()))
-                    .thenApply(now -> new Volumes.WentBack(name, snapshot)));
+                    .thenApply(now -> new Volumes.WentBack(name, snapshot, target.orphaned())));
         });
     }
 

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
@@ -12,7 +13,9 @@ import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
@@ -46,9 +49,15 @@ public final class VolumeRemoval {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "volume " + name + " was emptied, and has a VM again meanwhile");
             }
-            return new Change<>(
-                    List.of(unchanged), List.of(Kind.VOLUMES.delete(name), Kind.REPLICAS.delete(name)), name);
+            return new Change<>(List.of(unchanged), forgetting(picture, name), name);
         });
+    }
+
+    /** Returns the operations that remove a volume from the cluster state. Its snapshots stay. */
+    public static List<Op> forgetting(Picture picture, String name) {
+        List<Op> ops = new ArrayList<>(List.of(Kind.VOLUMES.delete(name), Kind.REPLICAS.delete(name)));
+        ops.addAll(VolumeSnapshot.orphan(picture, name));
+        return ops;
     }
 
     private static VolumeEntry requireUnused(Picture picture, String name) {

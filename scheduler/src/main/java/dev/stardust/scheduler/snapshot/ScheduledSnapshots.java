@@ -69,7 +69,7 @@ public final class ScheduledSnapshots {
     private Map<String, List<String>> dueByHost(Picture picture) {
         Instant now = clock.get();
         restsUntil.values().removeIf(now::isAfter);
-        Map<String, Map<String, Instant>> made = madeByVm(picture);
+        Map<String, Map<String, Instant>> made = SnapshotRetention.scheduledByVm(picture);
         Map<String, List<String>> due = new HashMap<>();
         picture.vms().forEach((vm, entry) -> {
             if (entry.snapshots() != null
@@ -82,17 +82,6 @@ public final class ScheduledSnapshots {
         });
         due.keySet().retainAll(picture.living());
         return due;
-    }
-
-    private static Map<String, Map<String, Instant>> madeByVm(Picture picture) {
-        Map<String, Map<String, Instant>> made = new HashMap<>();
-        picture.all(Kind.SNAPSHOTS).forEach((name, entry) -> {
-            if (entry.scheduled() != null) {
-                made.computeIfAbsent(entry.spec().name(), none -> new HashMap<>())
-                        .put(name, Instant.parse(entry.made()));
-            }
-        });
-        return made;
     }
 
     /** Old ones go only once a new one is there. */
@@ -110,7 +99,8 @@ public final class ScheduledSnapshots {
                         ? CompletableFuture.<Void>completedStage(null)
                         : desk.create(vm, policy.how(), LABEL)
                                 .thenCompose(made -> catalog.current())
-                                .thenCompose(picture -> inTurn(expired(picture, vm), desk::remove)))
+                                .thenCompose(picture ->
+                                        inTurn(SnapshotRetention.expired(picture, vm, clock.get()), desk::remove)))
                 .exceptionally(failure -> {
                     LOG.warn("the schedule of snapshots of VM {} is not kept: {}", vm, Causes.text(failure));
                     return null;
@@ -119,12 +109,6 @@ public final class ScheduledSnapshots {
 
     private Optional<SnapshotPolicy> policyOf(String vm) {
         return catalog.now().find(Kind.VMS, vm).map(VmEntry::snapshots);
-    }
-
-    private List<String> expired(Picture picture, String vm) {
-        return policyOf(vm)
-                .map(policy -> policy.expired(madeByVm(picture).getOrDefault(vm, Map.of()), clock.get()))
-                .orElse(List.of());
     }
 
     private static CompletionStage<Void> inTurn(List<String> names, Function<String, CompletionStage<?>> work) {

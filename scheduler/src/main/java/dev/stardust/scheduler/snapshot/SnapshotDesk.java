@@ -3,7 +3,6 @@ package dev.stardust.scheduler.snapshot;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
@@ -52,8 +51,15 @@ public final class SnapshotDesk {
      * @param first whether it begins a tree, whatever came before it
      * @param scheduled whether its VM's policy may remove it
      * @param part what it holds alone, or null
+     * @param automatic see {@link SnapshotEntry#AUTOMATIC}
      */
-    public record Label(String name, String message, boolean first, boolean scheduled, SnapshotEntry.Part part) {
+    public record Label(
+            String name, String message, boolean first, boolean scheduled, SnapshotEntry.Part part, boolean automatic) {
+        /** The label of a snapshot that a user or a schedule asked for. */
+        public Label(String name, String message, boolean first, boolean scheduled, SnapshotEntry.Part part) {
+            this(name, message, first, scheduled, part, false);
+        }
+
         /** Of one with disks. */
         public Label(String name, String message, boolean first, boolean scheduled) {
             this(name, message, first, scheduled, null);
@@ -88,8 +94,26 @@ public final class SnapshotDesk {
             if (label.name() != null) {
                 requireNew(picture, label.name());
             }
-            return keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved));
+            if (!needsFlush(picture, vm, how)) {
+                return keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved, false));
+            }
+            // The disks of a guest that hangs are still worth saving.
+            return keep(picture, vm, new Keeping(true, true, how.level()))
+                    .handle((flushed, failure) -> failure == null
+                            ? enter(vm, label, flushed, false)
+                            : keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved, true)))
+                    .thenCompose(entered -> entered);
         }));
+    }
+
+    /** Without the memory, a snapshot would lack the writes that are still in the guest's page cache. */
+    private static boolean needsFlush(Picture picture, String vm, Keeping how) {
+        return how.disksAlone()
+                && how.devices() == null
+                && !how.quiesce()
+                && picture.find(Kind.VMS, vm)
+                        .filter(entry -> entry.spec().linux() != null)
+                        .isPresent();
     }
 
     /** Has its host keep a VM as it is now; nothing names that yet. */
@@ -110,8 +134,10 @@ public final class SnapshotDesk {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
-                    return new BaseSaver.Saved(
-                            saved.entry(), sized(picture, saved.spec()), saved.storedBytes(), saved.pausedUs(), "");
+                    // A host with an older node does not report the id.
+                    ResolvedSpec spec = sized(picture, saved.spec())
+                            .withId(picture.vms().get(vm).spec().id());
+                    return new BaseSaver.Saved(saved.entry(), spec, saved.storedBytes(), saved.pausedUs(), "");
                 });
     }
 
@@ -133,12 +159,13 @@ public final class SnapshotDesk {
                     }
                     String name = next(picture, vm);
                     SnapshotEntry entry = new SnapshotEntry(
-                            saved.spec(),
-                            Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
-                            "left behind on " + picture.hostName(host),
-                            null,
-                            saved.storedBytes(),
-                            0);
+                                    saved.spec(),
+                                    Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
+                                    "left behind on " + picture.hostName(host),
+                                    null,
+                                    saved.storedBytes(),
+                                    0)
+                            .marked(SnapshotEntry.AUTOMATIC, true);
                     return new Change<>(
                             List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
                             List.of(Kind.SNAPSHOTS.put(name, entry)),
@@ -186,7 +213,8 @@ public final class SnapshotDesk {
                 .toList());
     }
 
-    private CompletionStage<Map.Entry<String, SnapshotEntry>> enter(String vm, Label label, BaseSaver.Saved saved) {
+    private CompletionStage<Map.Entry<String, SnapshotEntry>> enter(
+            String vm, Label label, BaseSaver.Saved saved, boolean unflushed) {
         if (label.part() != null && saved.spec().state() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -196,17 +224,21 @@ public final class SnapshotDesk {
         return catalog.change("naming a snapshot of VM " + vm, picture -> {
             String name = label.name() == null ? next(picture, vm) : label.name();
             requireNew(picture, name);
-            VmEntry now = picture.vms().get(vm);
+            VmEntry now = picture.find(Kind.VMS, vm)
+                    .filter(entry -> entry.spec().isSameVm(saved.spec()))
+                    .orElse(null);
             String before = now == null || label.first() ? null : now.at();
             SnapshotEntry entry = new SnapshotEntry(
-                    saved.spec(),
-                    Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
-                    label.message(),
-                    before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
-                    saved.storedBytes(),
-                    saved.pausedUs(),
-                    label.scheduled() ? true : null,
-                    label.part());
+                            saved.spec(),
+                            Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
+                            label.message(),
+                            before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
+                            saved.storedBytes(),
+                            saved.pausedUs(),
+                            label.scheduled() ? true : null,
+                            label.part())
+                    .marked(SnapshotEntry.AUTOMATIC, label.automatic())
+                    .marked(SnapshotEntry.UNFLUSHED, unflushed);
             List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
             if (now != null) {
                 then.add(Kind.VMS.put(vm, now.at(name)));
@@ -243,19 +275,20 @@ public final class SnapshotDesk {
         return vm.substring(0, Math.min(vm.length(), LONGEST_NAME - end.length())) + end;
     }
 
-    /** Forgets one; what came of it is then of what came before it. */
+    /** Removes a snapshot, unless it is protected or its VM would fail over from it. */
     public CompletionStage<String> remove(String name) {
-        return catalog.change("removing snapshot " + name, picture -> {
-            SnapshotEntry gone = find(picture, name);
-            List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.SNAPSHOTS, name)));
-            List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.delete(name)));
-            picture.all(Kind.SNAPSHOTS).forEach((other, entry) -> {
-                if (name.equals(entry.parent())) {
-                    when.add(picture.unchanged(Kind.SNAPSHOTS, other));
-                    then.add(Kind.SNAPSHOTS.put(other, entry.after(gone.parent())));
-                }
-            });
-            return new Change<>(when, then, name);
-        });
+        return remove(name, false);
+    }
+
+    /** Removes a snapshot that is not protected; with {@code force} also one that its VM would fail over from. */
+    public CompletionStage<String> remove(String name, boolean force) {
+        return catalog.change("removing snapshot " + name, picture -> SnapshotRetention.remove(picture, name, force));
+    }
+
+    /** Protects a snapshot from removal, or ends that protection. */
+    public CompletionStage<String> protect(String name, boolean protect) {
+        return catalog.change(
+                "changing the protection of snapshot " + name,
+                picture -> SnapshotRetention.protect(picture, name, protect));
     }
 }

@@ -10,10 +10,13 @@ import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
@@ -27,6 +30,7 @@ import java.util.stream.Stream;
  * @param pausedUs how long the guest stood still for it
  * @param scheduled true if its VM's policy made it, and may remove it; else null
  * @param part what it holds alone, or null; the ids of its disks then only tell how these were
+ * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC} and {@link #UNFLUSHED}; null for none
  */
 public record SnapshotEntry(
         ResolvedSpec spec,
@@ -36,7 +40,34 @@ public record SnapshotEntry(
         long ownBytes,
         long pausedUs,
         Boolean scheduled,
-        Part part) {
+        Part part,
+        Set<String> marks) {
+    /** Marks a snapshot that cannot be removed. */
+    public static final String PROTECTED = "protected";
+
+    /** Marks a snapshot that was taken unasked, to save state that a restore, a reset or a failover replaced. */
+    public static final String AUTOMATIC = "automatic";
+
+    /** Marks a disk snapshot that may lack recent writes, because the guest could not flush them. */
+    public static final String UNFLUSHED = "unflushed";
+
+    public SnapshotEntry {
+        marks = marks == null || marks.isEmpty() ? null : Collections.unmodifiableSet(new TreeSet<>(marks));
+    }
+
+    /** A snapshot without marks. */
+    public SnapshotEntry(
+            ResolvedSpec spec,
+            String made,
+            String message,
+            String parent,
+            long ownBytes,
+            long pausedUs,
+            Boolean scheduled,
+            Part part) {
+        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, null);
+    }
+
     /**
      * A part of a VM.
      *
@@ -72,7 +103,34 @@ public record SnapshotEntry(
 
     /** The same, with another parent. */
     public SnapshotEntry after(String other) {
-        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part);
+        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks);
+    }
+
+    /** Whether the snapshot has that mark. */
+    public boolean has(String mark) {
+        // Older versions set no marks; their automatic snapshots are known by the message.
+        boolean olderAutomatic = spec.id() == null
+                && message != null
+                && (message.startsWith("before it went back to ") || message.startsWith("left behind on "));
+        return (marks != null && marks.contains(mark)) || (olderAutomatic && mark.equals(AUTOMATIC));
+    }
+
+    /** Returns this snapshot with a mark set or cleared. */
+    public SnapshotEntry marked(String mark, boolean set) {
+        Set<String> all = new TreeSet<>(marks == null ? Set.of() : marks);
+        if (set) {
+            all.add(mark);
+        } else {
+            all.remove(mark);
+        }
+        return new SnapshotEntry(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, all);
+    }
+
+    /** Whether the snapshot's VM still exists. A later VM of the same name does not count. */
+    public boolean hasOwner(Picture picture) {
+        return picture.find(Kind.VMS, spec.name())
+                .filter(vm -> vm.spec().isSameVm(spec))
+                .isPresent();
     }
 
     /** Its VM, for what needs the disks; REFUSED if it has none. */

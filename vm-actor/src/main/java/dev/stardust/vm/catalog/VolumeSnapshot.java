@@ -1,15 +1,36 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.registry.Op;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * What was in a volume at one moment; the value of the registry key {@code volume-snapshots/VOLUME@NAME}.
  *
  * @param content id of its manifest, hex
  * @param made when, as of ISO 8601
+ * @param orphaned true once its volume has been removed, so that a later volume of that name is not taken for it; else null
  */
-public record VolumeSnapshot(String content, int sizeMib, String made) {
+public record VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned) {
+    /** A snapshot of a volume that exists. */
+    public VolumeSnapshot(String content, int sizeMib, String made) {
+        this(content, sizeMib, made, null);
+    }
+
+    /** Returns the operations that mark the snapshots of a volume as orphaned, for the transaction that removes it. */
+    public static List<Op> orphan(Picture picture, String volume) {
+        List<Op> ops = new ArrayList<>();
+        picture.all(Kind.VOLUME_SNAPSHOTS).forEach((name, kept) -> {
+            if (name.startsWith(volume + "@") && kept.orphaned == null) {
+                ops.add(Kind.VOLUME_SNAPSHOTS.put(
+                        name, new VolumeSnapshot(kept.content, kept.sizeMib, kept.made, true)));
+            }
+        });
+        return ops;
+    }
+
     /** One of this moment. */
     public static VolumeSnapshot now(String content, int sizeMib) {
         return new VolumeSnapshot(
