@@ -98,6 +98,7 @@ enum {
     OP_NEW_NETWORK,
     OP_HOLD,
     OP_RELEASE,
+    OP_SET_MACS,
 };
 
 /* A stream: what the host opened, until it has ended. Index in a table is not its number. */
@@ -208,7 +209,5 @@ void copy_close(struct stream *stream);
 /* --- system.c: the machine --- */
 
 void call(const struct frame *frame);
-/* Gives a machine that boots an /etc/machine-id unless it has one, as one has that is spared its boot. */
-void first_machine_id(void);
 
 #endif

@@ -4,6 +4,7 @@
 #include "agent.h"
 #include "children.h"
 #include "cmdline.h"
+#include "identity.h"
 #include "modules.h"
 #include "mounts.h"
 #include "power.h"
@@ -109,6 +110,7 @@ void boot_follow(int proc) {
     close(root);
     cmdline_read(proc);
     close(proc);
+    identity_claim_disk(true);
     load_drivers();
 }
 
@@ -143,7 +145,7 @@ static void begin_system(void) {
     if (host != NULL) {
         resolver_write_name(host);
     }
-    first_machine_id();
+    identity_first_machine_id();
     mounts_of_system();
     setrlimit(RLIMIT_NOFILE, &descriptors);
     reboot(RB_DISABLE_CAD); /* Then ctrl-alt-del is a signal. */
@@ -181,6 +183,7 @@ static bool boot_own(char **arguments, char **variables) {
         return false;
     }
     take_name();
+    identity_claim_disk(false);
     const char *init = cmdline_word("stardust.init");
     bool other = init != NULL && *init == '/';
     if (other) {

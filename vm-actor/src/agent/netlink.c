@@ -72,15 +72,20 @@ bool link_up(int interface) {
     return send_request(&request);
 }
 
-bool link_rename(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
-    struct request down = link_request(interface, 0);
-    struct request named = link_request(interface, IFF_UP);
+bool link_set_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
+    struct request named = link_request(interface, 0);
+    named.body.link.ifi_change = 0;
     struct rtattr attribute = {.rta_type = IFLA_ADDRESS, .rta_len = RTA_LENGTH(HARDWARE_ADDRESS_BYTES)};
     uint8_t *at = (uint8_t *)&named + NLMSG_ALIGN(named.head.nlmsg_len);
     memcpy(at, &attribute, sizeof attribute);
     memcpy(at + RTA_LENGTH(0), hardware, HARDWARE_ADDRESS_BYTES);
     named.head.nlmsg_len = (uint32_t)(NLMSG_ALIGN(named.head.nlmsg_len) + RTA_SPACE(HARDWARE_ADDRESS_BYTES));
-    return send_request(&down) && send_request(&named);
+    return send_request(&named);
+}
+
+bool link_rename(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
+    struct request down = link_request(interface, 0);
+    return send_request(&down) && link_set_mac(interface, hardware) && link_up(interface);
 }
 
 static struct request address_request(uint16_t type, uint16_t flags, int interface, uint32_t address, uint8_t prefix) {

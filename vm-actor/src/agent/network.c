@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <net/if.h>
 #include <net/if_arp.h>
 #include <stdio.h>
@@ -187,9 +188,34 @@ static const char *readdress(int interface, const char *text) {
     return NULL;
 }
 
-void network_renew(const struct frame *frame) {
+/* Sets arp_notify, and returns what it was. While it is '1' the kernel announces each new hardware address. */
+static char swap_arp_notify(char setting) {
+    char before = '0';
+    int fd = open("/proc/sys/net/ipv4/conf/all/arp_notify", O_RDWR | O_CLOEXEC);
+    if (fd < 0 || pread(fd, &before, 1, 0) != 1 || pwrite(fd, &setting, 1, 0) != 1) {
+        dprintf(2, "stardust-agent: cannot announce a hardware address: %s\n", strerror(errno));
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    return before;
+}
+
+typedef bool change_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]);
+
+/* Without the announcement QEMU's user network would go on sending to the old address, and published ports would hang. */
+static bool announced(change_mac *change, int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
+    char before = swap_arp_notify('1');
+    bool changed = change(interface, hardware);
+    int error = errno;
+    swap_arp_notify(before);
+    errno = error;
+    return changed;
+}
+
+/* Gives the interfaces the hardware addresses in the frame. Returns what failed, with errno, or NULL. */
+static const char *change_macs(const struct frame *frame, change_mac *change, bool *renewed) {
     const char *wrong = NULL;
-    bool renewed = false; /* A host that has lost count asks again. */
     int interface = 0;
     size_t at = 0;
     struct field field;
@@ -202,10 +228,26 @@ void network_renew(const struct frame *frame) {
             errno = interface == 0 ? ENODEV : EINVAL;
             wrong = "no interface for a hardware address";
         } else if (!has_address(interface, field.bytes)) {
-            renewed = true;
-            wrong = link_rename(interface, field.bytes) ? NULL : "cannot change a hardware address";
+            *renewed = true;
+            wrong = announced(change, interface, field.bytes) ? NULL : "cannot change a hardware address";
         }
     }
+    return wrong;
+}
+
+void network_set_macs(const struct frame *frame) {
+    bool renewed;
+    const char *wrong = change_macs(frame, link_set_mac, &renewed);
+    if (wrong != NULL) {
+        fail(frame->stream, errno, "%s", wrong);
+    } else {
+        send_frame(F_DONE, frame->stream, NULL, 0);
+    }
+}
+
+void network_renew(const struct frame *frame) {
+    bool renewed = false; /* A host that has lost count asks again. */
+    const char *wrong = change_macs(frame, link_rename, &renewed);
     char *text = text_field(frame, T_TEXT);
     struct address told; /* Another VM of the same name has the same hardware address. */
     renewed |= text != NULL && given.address != 0 && network_parse(text, &told) && told.address != given.address;

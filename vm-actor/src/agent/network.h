@@ -24,6 +24,9 @@ void network_begin(void);
 void network_apply(int interface, const struct address *address, const struct address *before);
 /* Takes the hardware addresses of a frame's fields, in the order of the interfaces, and what it asks for on the first, as of stardust.ip=. */
 void network_renew(const struct frame *frame);
+
+/* Changes the hardware addresses alone. The interfaces stay up and keep their addresses and routes. */
+void network_set_macs(const struct frame *frame);
 /* ADDRESS/PREFIX,GATEWAY,SERVER...; the gateway and the servers may be missing. */
 bool network_parse(const char *text, struct address *address);
 

@@ -1,8 +1,9 @@
-/* The machine as a whole: what it uses, its clock, its filesystems, who it is, its end. */
+/* The machine as a whole: what it uses, its clock, its filesystems, its end. */
 #define _GNU_SOURCE
 #include "agent.h"
 #include "filesystems.h"
 #include "hold.h"
+#include "identity.h"
 #include "network.h"
 #include "poll.h"
 #include "power.h"
@@ -13,20 +14,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
-#include <linux/random.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { LINE_BYTES = 1024, MAX_ENTROPY_BYTES = 4096, FREEZE_LIMIT_S = 60, KEEP_IDENTITY_MS = 1000 };
+enum { LINE_BYTES = 1024, FREEZE_LIMIT_S = 60 };
 
 static void done(uint32_t stream) {
     send_frame(F_DONE, stream, NULL, 0);
@@ -159,122 +156,6 @@ static void set_time(const struct frame *frame) {
     }
 }
 
-/* --- identity, after a clone --- */
-
-/* Replaces a small file's content; false with errno. A file that is not there is made if `create`, and its folder is there. */
-static bool put_text(const char *path, const char *text, bool create) {
-    int fd = open(path, O_WRONLY | O_CLOEXEC | (create ? O_CREAT : 0), 0444);
-    if (fd < 0) {
-        return errno == EROFS || errno == ENOENT;
-    }
-    bool good = write_over(fd, text);
-    close(fd);
-    return good;
-}
-
-static bool stir(const struct frame *frame) {
-    struct field seed;
-    if (!find_field(frame, T_BYTES, &seed) || seed.length > MAX_ENTROPY_BYTES) {
-        errno = EINVAL;
-        return false;
-    }
-    struct {
-        struct rand_pool_info head;
-        uint8_t bytes[MAX_ENTROPY_BYTES];
-    } pool = {.head = {.entropy_count = (int)seed.length * 8, .buf_size = (int)seed.length}};
-    memcpy(pool.bytes, seed.bytes, seed.length);
-    int fd = open("/dev/urandom", O_WRONLY | O_CLOEXEC);
-    bool good = fd >= 0 && ioctl(fd, RNDADDENTROPY, &pool) == 0 && ioctl(fd, RNDRESEEDCRNG) == 0;
-    if (fd >= 0) {
-        close(fd);
-    }
-    return good;
-}
-
-/* By chance: the same bundle runs under the same name in many clusters. */
-static bool new_machine_id(unsigned int how) {
-    unsigned long long chance[2];
-    char line[40];
-    return getrandom(chance, sizeof chance, how) == sizeof chance
-        && snprintf(line, sizeof line, "%016llx%016llx\n", chance[0], chance[1]) > 0
-        && put_text("/etc/machine-id", line, true) && put_text("/var/lib/dbus/machine-id", line, false);
-}
-
-void first_machine_id(void) {
-    struct stat had;
-    /* A boot does not wait for chance. Kernels before 5.6 do not know the second way. */
-    if ((stat("/etc/machine-id", &had) < 0 || had.st_size == 0) && !new_machine_id(GRND_NONBLOCK)) {
-        new_machine_id(GRND_INSECURE);
-    }
-}
-
-static void new_host_keys(void) {
-    glob_t found;
-    bool had = false;
-    if (glob("/etc/ssh/ssh_host_*_key*", 0, NULL, &found) == 0) {
-        had = found.gl_pathc > 0;
-        for (size_t i = 0; i < found.gl_pathc; i++) {
-            unlink(found.gl_pathv[i]);
-        }
-    }
-    globfree(&found);
-    if (had && fork() == 0) {
-        execlp("ssh-keygen", "ssh-keygen", "-q", "-A", (char *)NULL);
-        _exit(127); /* Without it the keys are made when sshd is set up. */
-    }
-}
-
-/* Not at once: an emulated guest that has just gone on takes a third of a second to reach its disk. */
-static void keep_identity(void) {
-    static const char *const files[] = {"/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/hostname", "/etc/hosts"};
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        int fd = open(files[i], O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-        if (fd >= 0) {
-            fsync(fd);
-            close(fd);
-        }
-    }
-}
-
-static struct timer keeping = {.fire = keep_identity};
-
-/* The identity that was given last: a host that has lost count gives it again, a clone has that of the guest it is one of. */
-static char identity[33];
-
-static void new_identity(const struct frame *frame) {
-    char *id = text_field(frame, T_VALUE);
-    char *name = text_field(frame, T_NAME);
-    if (id == NULL && name == NULL) {
-        if (stir(frame)) {
-            hold_became(LIFE_RESTORED);
-            done(frame->stream);
-        } else {
-            fail(frame->stream, errno, "cannot stir the random numbers");
-        }
-    } else if (id == NULL || strlen(id) != 32 || strspn(id, "0123456789abcdef") != 32) {
-        fail(frame->stream, EINVAL, "an identity has 32 digits, 0 to 9 and a to f");
-    } else if (strcmp(id, identity) == 0) {
-        done(frame->stream);
-    } else {
-        hold_became(LIFE_COPY);
-        if (!stir(frame)) {
-            fail(frame->stream, errno, "cannot stir the random numbers");
-        } else if (name != NULL && sethostname(name, strlen(name)) < 0) {
-            fail(frame->stream, errno, "cannot set the host's name");
-        } else if (!new_machine_id(0) || (name != NULL && !put_text("/etc/hostname", name, true))) {
-            fail(frame->stream, errno, "cannot write the machine's id and name");
-        } else {
-            resolver_rename();
-            timer_set(&keeping, KEEP_IDENTITY_MS);
-            new_host_keys();
-            memcpy(identity, id, sizeof identity);
-            done(frame->stream);
-        }
-    }
-    free(id);
-    free(name);
-}
-
 static void shut_down(const struct frame *frame) {
     bool again = number_field(frame, T_CODE, 0) != 0;
     uint64_t seconds = number_field(frame, T_SECONDS, 0);
@@ -325,7 +206,7 @@ void call(const struct frame *frame) {
         }
         break;
     case OP_NEW_IDENTITY:
-        new_identity(frame);
+        identity_renew(frame);
         break;
     case OP_START_WORKLOAD:
         workload_start(frame);
@@ -341,6 +222,9 @@ void call(const struct frame *frame) {
         break;
     case OP_NEW_NETWORK:
         network_renew(frame);
+        break;
+    case OP_SET_MACS:
+        network_set_macs(frame);
         break;
     case OP_PING:
         done(frame->stream);

@@ -4,6 +4,7 @@
 #include "abandon.h"
 #include "console.h"
 #include "folders.h"
+#include "identity.h"
 #include "poll.h"
 #include "process.h"
 #include "ring.h"
@@ -45,6 +46,7 @@ void workload_start(const struct frame *frame) {
         fail(frame->stream, EBUSY, "this machine had its workload already: it takes one a boot");
         return;
     }
+    identity_await_keys(); /* The workload may be sshd, which exits if it finds no host keys. */
     struct plan plan;
     if (plan_read(frame, &plan)) {
         if (plan.folder != NULL) {

@@ -4,6 +4,7 @@ import static dev.stardust.chaos.linux.QemuGuest.await;
 import static dev.stardust.chaos.linux.QemuGuest.shell;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -108,6 +109,7 @@ class GuestBootTest {
             try (GuestAgent agent = guest.connect()) {
                 System.out.printf("GuestBootTest: ready %.1f s after QEMU was started%n", guest.ageS());
                 assertEquals("nova\nexit 7", shell(agent, "hostname; exit 7"));
+                assertEquals("old\n", shell(agent, "cat /etc/ssh/ssh_host_rsa_key"), "a VM without an id keeps it");
                 assertTrue(shell(agent, "ip -4 addr show eth0").contains("10.0.2.15/24"));
                 assertTrue(shell(agent, "ip route").contains("default via 10.0.2.2 dev eth0"));
                 assertEquals("nameserver 10.0.2.3\n", shell(agent, "cat /etc/resolv.conf"));
@@ -204,12 +206,14 @@ class GuestBootTest {
         try (OutputStream out = Files.newOutputStream(theirs, java.nio.file.StandardOpenOption.APPEND)) {
             Files.copy(agentOnly, out);
         }
-        try (QemuGuest guest = boot("initrd", theirs, "rdinit=/stardust-agent word")) {
+        try (QemuGuest guest = boot("initrd", theirs, "rdinit=/stardust-agent word stardust.id=" + "a".repeat(32))) {
             try (GuestAgent agent = guest.connect()) {
                 guest.awaitSerial("initrd with 1 arguments: word");
                 guest.awaitSerial("the init of the image runs");
                 assertTrue(shell(agent, "cat /etc/passwd").contains("somebody"));
                 assertFalse(shell(agent, "ls /").contains("stardust-agent"));
+                assertNotEquals(GuestDisk.MACHINE_ID, shell(agent, "cat /etc/machine-id"));
+                assertEquals("new\n", shell(agent, "cat /etc/ssh/ssh_host_rsa_key"));
                 await(agent.startWorkload(GuestCommand.of("cat", "/run/secrets/a"), Map.of("a", new byte[] {'x'})));
                 Said said = new Said();
                 assertEquals(0, await(said.of(await(agent.attach(said))).exit()).code());

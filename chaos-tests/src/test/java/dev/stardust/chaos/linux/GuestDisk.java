@@ -7,11 +7,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 
 /** A small root, and an initrd that some other distribution could have made. */
 final class GuestDisk {
     static final String UUID = "3f2c1f0e-8d0b-4c3a-9a53-7d1d8a1e5b21";
+    static final String MACHINE_ID = "1".repeat(32) + "\n";
 
     private static final List<String> APPLETS = List.of(
             "sh", "cat", "echo", "ip", "wget", "hostname", "mount", "sleep", "init", "poweroff", "id", "stat", "ls");
@@ -70,6 +72,7 @@ final class GuestDisk {
         Files.writeString(tree.resolve("etc/inittab"), "::sysinit:/etc/begin\n::respawn:/bin/sleep 1000\n");
         Path begin = Files.writeString(tree.resolve("etc/begin"), BEGIN);
         begin.toFile().setExecutable(true);
+        addIdentity(tree);
         // As systemd-resolved leaves it, whose folder is not there.
         Files.createSymbolicLink(tree.resolve("etc/resolv.conf"), Path.of("../run/systemd/resolve/stub-resolv.conf"));
         External.run(
@@ -88,6 +91,15 @@ final class GuestDisk {
                         tree.toString(),
                         image.toString(),
                         "32M"));
+    }
+
+    /** Adds the machine id and the host key of a system that has run before. */
+    private static void addIdentity(Path tree) throws IOException {
+        Path id = Files.writeString(tree.resolve("etc/machine-id"), MACHINE_ID);
+        Files.setLastModifiedTime(id, FileTime.fromMillis(0));
+        Files.writeString(Files.createDirectory(tree.resolve("etc/ssh")).resolve("ssh_host_rsa_key"), "old\n");
+        Path keygen = Files.writeString(tree.resolve("bin/ssh-keygen"), "#!/bin/sh\necho new >/etc/ssh/ssh_host_rsa_key\n");
+        keygen.toFile().setExecutable(true);
     }
 
     /** Writes an initrd that mounts the first disk and switches to it, without knowing of any agent. */

@@ -149,7 +149,8 @@ class PortableSnapshotTest {
 
         List<String> copies = List.of("first-clone-1", "first-clone-2", "far");
         String asked = "cat /root/shared; hostname; echo id $(cat /etc/machine-id); head -c 16 /dev/urandom | md5sum;"
-                + " until grep . /etc/ssh/ssh_host_ed25519_key 2>/dev/null; do sleep 0.1; done";
+                + " until grep . /etc/ssh/ssh_host_ed25519_key 2>/dev/null; do sleep 0.1; done;"
+                + " cat /sys/class/net/eth0/address";
         Set<String> seen = new HashSet<>(pair.shell("first", asked).lines().toList());
         for (String copy : copies) {
             pair.awaitReady(copy);
@@ -159,6 +160,7 @@ class PortableSnapshotTest {
             assertTrue(seen.add(told.get(2)), "its machine id");
             assertTrue(seen.add(told.get(3)), "its random numbers");
             assertTrue(seen.add(told.get(4)), "its SSH host key");
+            assertTrue(seen.add(told.get(5)), "its MAC address");
             assertTrue(count(copy) >= counted, "its programs go on");
             pair.shell(copy, "echo own >/root/shared");
         }
@@ -168,6 +170,41 @@ class PortableSnapshotTest {
         Cli.Answer taken = pair.cli().run("clone", "first", "--name", "far");
         assertEquals(4, taken.code());
         assertTrue(taken.err().contains("there is a VM far already"), taken.err());
+
+        pair.shell("far", "echo not synced >/root/shared");
+        pair.cli()
+                .run("snapshot", "create", "far", "--name", "disks", "--type", "disk")
+                .ok();
+        pair.cli().run("clone", "disks", "--name", "booted").ok();
+        List<String> booted = pair.shell("booted", asked).lines().toList();
+        assertEquals("not synced", booted.get(0));
+        booted.forEach(line -> assertTrue(seen.add(line), "a copy that boots shares " + line));
+    }
+
+    @Test
+    @Tag("soak")
+    void aCopyKeepsItsNewIdentityAndAnImageCanAskToKeepItsOwn() throws Exception {
+        Cli cli = pair.cli();
+        String identity = "cat /etc/machine-id /sys/class/net/eth0/address";
+        pair.run("-d", "--memory", "128MiB", "--name", "locked", "--read-only", "busybox", "sleep", "1000")
+                .ok();
+        cli.run("clone", "locked", "--name", "twin").ok();
+        String ofTwin = pair.shell("twin", identity + "; ! touch /written 2>/dev/null");
+        pair.shell("locked", identity).lines().forEach(line -> assertFalse(ofTwin.contains(line), line));
+        cli.run("restart", "twin").ok();
+        assertEquals(ofTwin, pair.shell("twin", identity));
+        cli.run("snapshot", "create", "twin", "--type", "disk").ok();
+        cli.run("snapshot", "restore", "--forget", "twin", "twin-1").ok();
+        assertEquals(ofTwin, pair.shell("twin", identity));
+
+        runCounting("pinned");
+        String id =
+                pair.shell("pinned", "mkdir -p /etc/stardust; touch /etc/stardust/keep-identity; cat /etc/machine-id");
+        cli.run("snapshot", "create", "pinned", "--type", "disk").ok();
+        cli.run("clone", "pinned-1", "--name", "booted").ok();
+        cli.run("clone", "pinned", "--name", "resumed").ok();
+        assertEquals(id, pair.shell("booted", "cat /etc/machine-id"));
+        assertEquals(id, pair.shell("resumed", "cat /etc/machine-id"));
     }
 
     @Test

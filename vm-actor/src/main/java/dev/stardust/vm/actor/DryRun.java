@@ -2,9 +2,11 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -21,12 +23,15 @@ final class DryRun {
     private DryRun() {}
 
     /** Completes when that is over in the guest of that folder, and its agent is free again. */
-    static CompletionStage<?> in(Path folder, String name, Executor threads) {
+    static CompletionStage<?> in(Path folder, ResolvedSpec spec, Executor threads) {
+        String name = spec.name();
+        String id = UUID.randomUUID().toString().replace("-", "");
+        List<String> macs = GuestNetwork.NONE.withUserNetworks(spec.withId(id)).macs();
         byte[] seed = new byte[SEED_BYTES];
         new SecureRandom().nextBytes(seed);
-        return AgentSocket.connect(folder, name, threads).thenCompose(agent -> agent.newIdentity(
-                        UUID.randomUUID().toString().replace("-", ""), name, seed)
-                .thenCompose(named -> agent.setTime(Instant.now()))
+        return AgentSocket.connect(folder, name, threads).thenCompose(agent -> agent.newIdentity(id, name, seed)
+                .thenCompose(named -> agent.setMacs(macs))
+                .thenCompose(addressed -> agent.setTime(Instant.now()))
                 .thenCompose(set -> command(agent))
                 .toCompletableFuture()
                 .orTimeout(LIMIT_S, TimeUnit.SECONDS)

@@ -330,13 +330,18 @@ final class GuestAgents {
         byte[] who = (guest.spec.memory() + "/" + guest.vm).getBytes(StandardCharsets.UTF_8);
         byte[] seed = new byte[SEED_BYTES];
         new SecureRandom().nextBytes(seed);
+        String id = guest.spec.id() != null
+                ? guest.spec.id()
+                : Blake3.hash(who).hex().substring(0, IDENTITY_DIGITS);
         CompletionStage<Void> told = guest.spec.itself() == null
-                ? guest.agent.newIdentity(
-                        Blake3.hash(who).hex().substring(0, IDENTITY_DIGITS), guest.spec.hostName(), seed)
+                ? guest.agent.newIdentity(id, guest.spec.hostName(), seed)
                 : guest.agent.stir(seed);
         GuestNetwork network = guest.network;
         if (guest.spec.itself() == null && !network.macs().isEmpty()) {
-            told = told.thenCombine(guest.agent.newNetwork(network.macs(), network.address()), (done, renewed) -> null);
+            CompletionStage<Void> addressed = network.address() == null
+                    ? guest.agent.setMacs(network.macs())
+                    : guest.agent.newNetwork(network.macs(), network.address());
+            told = told.thenCombine(addressed, (done, renewed) -> null);
         }
         told.whenComplete((done, failure) -> {
             if (failure != null) {

@@ -84,7 +84,8 @@ final class HostGuests {
         String vm = view.name();
         if (HostActor.isThere(view)) {
             boolean qemu = view.hypervisor().startsWith(Hypervisor.QEMU.label());
-            guests.agents().runs(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), host.network(vm));
+            GuestNetwork network = qemu ? host.network(vm).withUserNetworks(record.spec()) : host.network(vm);
+            guests.agents().runs(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), network);
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
                 vms.accept(

@@ -22,14 +22,15 @@ public final class LinuxWords {
      * @param address the guest's address, gateway and name server on its first network, {@link #DHCP}, or null without one
      */
     public static String of(ResolvedSpec spec, String address) {
-        return of(spec, address, spec.hostName());
+        return of(spec, address, spec.hostName(), spec.id());
     }
 
-    private static String of(ResolvedSpec spec, String address, String host) {
+    private static String of(ResolvedSpec spec, String address, String host, String id) {
         ImageLinux linux = spec.linux();
         String own = spec.boot().args();
         StringBuilder words = new StringBuilder("console=ttyS0 quiet loglevel=1 panic=-1");
         add(words, HOST, host);
+        add(words, "stardust.id=", id);
         if (linux.initrd() != null) {
             add(words, "rdinit=", "/stardust-agent");
             add(words, "root=", linux.root());
@@ -64,9 +65,9 @@ public final class LinuxWords {
         return spec.boot().args().contains(ADDRESS);
     }
 
-    /** The same words for all that differ in their names alone. */
+    /** The same words for all that differ in their names and ids alone. */
     static String ofAny(ResolvedSpec spec, String address) {
-        return of(spec, address, null);
+        return of(spec, address, null, null);
     }
 
     private static void add(StringBuilder words, String word, String value) {

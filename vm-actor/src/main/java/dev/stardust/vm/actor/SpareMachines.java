@@ -32,9 +32,9 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
         Path folder = host.folder(spec.name());
         return host.get(() -> Files.createDirectories(folder))
                 .thenCompose(made -> host.restored(VmRecord.of(spec.name(), spec, 0, VmState.STARTING, "")))
-                .thenCompose(machine -> DryRun.in(folder, spec.name(), blocking)
+                .thenCompose(machine -> DryRun.in(folder, spec, blocking)
                         // A guest that has been somebody takes other ways than one that has not.
-                        .thenCompose(once -> DryRun.in(folder, spec.name(), blocking))
+                        .thenCompose(once -> DryRun.in(folder, spec, blocking))
                         .thenCompose(done -> machine.pause())
                         .thenApply(paused -> machine));
     }

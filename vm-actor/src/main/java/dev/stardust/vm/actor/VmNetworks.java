@@ -28,7 +28,7 @@ final class VmNetworks {
                         + " leave the limit out, or run it on KVM");
             }
             if (qemu && nic.bridge() == null) {
-                nics.add(Nic.madeUp(i, nic.mac(), nic.mtu(), nic.ports()));
+                nics.add(Nic.madeUp(i, GuestNetwork.userMac(spec, i), nic.mtu(), nic.ports()));
                 continue;
             }
             GuestNic made = network.attach(vm, i, nic.wanted(), nic.address());

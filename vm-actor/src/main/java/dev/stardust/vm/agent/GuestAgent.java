@@ -36,6 +36,7 @@ public final class GuestAgent implements AutoCloseable {
     private static final int NEW_NETWORK = 12;
     private static final int HOLD = 13;
     private static final int RELEASE = 14;
+    private static final int SET_MACS = 15;
 
     private static final int MAX_METRICS = 256;
 
@@ -291,10 +292,18 @@ public final class GuestAgent implements AutoCloseable {
      * @param address of the first: {@code ADDRESS/PREFIX,GATEWAY,SERVER} or {@code dhcp}
      */
     public CompletionStage<Void> newNetwork(List<String> macs, String address) {
-        AgentFields fields = new AgentFields().add(AgentFields.TEXT, address);
+        return done(NEW_NETWORK, withMacs(new AgentFields().add(AgentFields.TEXT, address), macs));
+    }
+
+    /** Changes the hardware addresses of the Ethernet interfaces, in their order, and nothing else. Older agents refuse it. */
+    public CompletionStage<Void> setMacs(List<String> macs) {
+        return done(SET_MACS, withMacs(new AgentFields(), macs));
+    }
+
+    private static AgentFields withMacs(AgentFields fields, List<String> macs) {
         macs.forEach(
                 mac -> fields.add(AgentFields.BYTES, HexFormat.ofDelimiter(":").parseHex(mac)));
-        return done(NEW_NETWORK, fields);
+        return fields;
     }
 
     /** What is in an answer, or that it is none. */

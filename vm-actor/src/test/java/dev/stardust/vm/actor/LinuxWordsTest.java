@@ -41,6 +41,13 @@ class LinuxWordsTest {
     }
 
     @Test
+    void theGuestLearnsTheIdOfItsVmButCachedBootsDoNotDependOnIt() {
+        ResolvedSpec spec = spec(null, "agent", "", "", false);
+        assertTrue(LinuxWords.of(spec.withId("0123"), null).contains(" stardust.id=0123 "));
+        assertEquals(LinuxWords.ofAny(spec, null), LinuxWords.ofAny(spec.withId("0123"), null));
+    }
+
+    @Test
     void ourInitrdIsToldTheRootItsTypeAndWhatRunsFirst() {
         assertEquals(
                 FIRST + "stardust.root=/dev/vda stardust.rootfstype=ext4 stardust.init=agent",

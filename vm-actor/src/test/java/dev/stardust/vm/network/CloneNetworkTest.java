@@ -56,6 +56,12 @@ class CloneNetworkTest {
                             said.contains(FIRST) && said.contains("10.9.0.3/24") && !said.contains("10.9.0.2/"), said);
                     assertTrue(guest.run("ip addr show eth1").contains(SECOND), said);
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.1 dev eth0"), said);
+
+                    spoken.setMacs(List.of("02:00:00:00:00:99"))
+                            .toCompletableFuture()
+                            .get(WAIT_S, TimeUnit.SECONDS);
+                    assertTrue(guest.run("ip link show eth0").contains("02:00:00:00:00:99"));
+                    assertTrue(guest.run("ip route").contains("default via 10.9.0.1 dev eth0"), "routes stay");
                 }
             } finally {
                 agent.destroy();

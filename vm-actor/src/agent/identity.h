@@ -1,0 +1,19 @@
+/* What tells a VM from its copies: machine id, SSH host keys, host name and random numbers. */
+#ifndef STARDUST_IDENTITY_H
+#define STARDUST_IDENTITY_H
+
+#include "agent.h"
+
+/* Creates /etc/machine-id if it is missing or empty. For a system whose first process is the agent. */
+void identity_first_machine_id(void);
+
+/* At boot: replaces the machine id and SSH host keys on the root disk, unless they belong to the VM that `stardust.id=` names. */
+void identity_claim_disk(bool init_runs);
+
+/* Serves the request for a new identity, in a guest that resumes saved memory. */
+void identity_renew(const struct frame *frame);
+
+/* Waits, for a limited time, until SSH host keys that are being generated exist. */
+void identity_await_keys(void);
+
+#endif

@@ -1,0 +1,59 @@
+package dev.stardust.vm.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Nic;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+final class GuestNetworkTest {
+    private static final Nic NAT = new Nic(null, null, 1500, 0, List.of(), null);
+
+    private static ResolvedSpec vm(String id, Nic... nics) {
+        return new ResolvedSpec(
+                        "web",
+                        64,
+                        Cpus.ONE,
+                        Boot.TEST_GUEST,
+                        List.of(),
+                        List.of(nics),
+                        Extras.NONE,
+                        null,
+                        null,
+                        null,
+                        false,
+                        "")
+                .withId(id);
+    }
+
+    @Test
+    void eachNatInterfaceOfEachVmHasItsOwnMacAndKeepsItsIpAddress() {
+        GuestNetwork network = GuestNetwork.NONE.withUserNetworks(vm("a", NAT, NAT));
+        assertEquals(2, Set.copyOf(network.macs()).size());
+        assertNull(network.address());
+        assertNotEquals(network.macs().get(0), GuestNetwork.userMac(vm("b", NAT), 0));
+    }
+
+    @Test
+    void aChosenMacAndThatOfAVmWithoutAnIdStay() {
+        Nic chosen = new Nic(null, "02:00:00:00:00:07", 1500, 0, List.of(), null);
+        assertEquals(chosen.mac(), GuestNetwork.userMac(vm("a", chosen), 0));
+        assertEquals("02:53:44:00:00:00", GuestNetwork.userMac(vm(null, NAT), 0));
+    }
+
+    @Test
+    void theMacOfABridgedInterfaceIsNotGivenToTheNatInterfaceBeforeIt() {
+        ResolvedSpec spec = vm("a", NAT, new Nic("br0", null, 1500, 0, List.of(), null));
+        GuestNetwork ofHost = new GuestNetwork(List.of("02:00:00:00:00:08"), LinuxWords.DHCP);
+        assertEquals(
+                new GuestNetwork(List.of(GuestNetwork.userMac(spec, 0), "02:00:00:00:00:08"), LinuxWords.QEMU_ADDRESS),
+                ofHost.withUserNetworks(spec));
+    }
+}
