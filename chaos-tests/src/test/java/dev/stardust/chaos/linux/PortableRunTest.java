@@ -100,6 +100,18 @@ class PortableRunTest {
                 "the page comes", PortableNodes.LIMIT_MS, () -> Page.get(port).equals("a page of the guest\n"));
         assertEquals("a page of the guest\n", Page.get("127.0.0.2", everywhere));
         assertThrows(IllegalStateException.class, () -> Page.get("127.0.0.2", port), "only at 127.0.0.1");
+
+        // A copy changes its MAC address under a server that sends nothing by itself.
+        int ofCopy = PortableNodes.freePort();
+        pair.cli().run("snapshot", "create", "pages").ok();
+        pair.cli()
+                .run("run", "-d", "--name", "copy", "--from", "pages-1", "-p", ofCopy + ":80")
+                .ok();
+        pair.shell("copy", "true");
+        assertEquals("a page of the guest\n", Page.get(ofCopy));
+        pair.remove("copy");
+        pair.cli().run("snapshot", "rm", "pages-1").ok();
+
         pair.cli().run("stop", "pages").ok();
         assertEquals("stopped", pair.vm("pages").path("state").asText());
         String log = pair.log("pages");

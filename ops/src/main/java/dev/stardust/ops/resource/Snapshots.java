@@ -38,9 +38,10 @@ public final class Snapshots {
                     "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "What has changed since a snapshot.")
             .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/snapshots/{snapshot}",
-            Named.class,
-            "Removes a snapshot that is not protected; with ?force=true also one that a VM would fail over from.");
+                    "/snapshots/{snapshot}",
+                    Named.class,
+                    "Removes a snapshot that is not protected; with ?force=true also one that a VM would fail over from.")
+            .withFlag("force");
 
     public static final Operation<Void, Named> PROTECT = Operation.post(
             "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protects a snapshot from removal.");
