@@ -15,7 +15,11 @@ import java.util.stream.Stream;
  * mitigations, so that kernels take those that need none.
  */
 public enum CpuTemplate {
-    /** All that this host's KVM offers but virtual machines within the guest: no state has what KVM holds of those. */
+    /**
+     * All that this host's KVM offers, with two exceptions. Nested virtualization is hidden because its state is not
+     * saved. The invariant TSC is hidden because Linux would prefer it to kvm-clock, and only kvm-clock stays right
+     * across a restore or a migration.
+     */
     HOST(0, 0, 0, 0),
     /** CMPXCHG16B, LAHF, POPCNT and SSE up to 4.2. */
     X86_64_V2(V2.BASIC_ECX, 0, 0, V2.AMD_ECX),
@@ -42,6 +46,7 @@ public enum CpuTemplate {
 
     private static final int VMX = 1 << 5;
     private static final int SVM = 1 << 2;
+    private static final int INVARIANT_TSC = 1 << 8;
 
     private static final int HYPERVISOR_LEAVES = 0x4000;
     private static final int PHYSICAL_BITS = 40;
@@ -117,7 +122,7 @@ public enum CpuTemplate {
      */
     public Cpuid applyTo(Cpuid host) {
         if (this == HOST) {
-            return host.map(CpuTemplate::withoutNested);
+            return host.map(CpuTemplate::migratable);
         }
         String missing = level().missingOn(host);
         if (missing != null) {
@@ -129,10 +134,11 @@ public enum CpuTemplate {
         return host.map(this::limit);
     }
 
-    private static CpuidLeaf withoutNested(CpuidLeaf leaf) {
+    private static CpuidLeaf migratable(CpuidLeaf leaf) {
         return switch (leaf.function()) {
             case 1 -> leaf.masked(-1, -1, ~VMX, -1);
             case 0x8000_0001 -> leaf.masked(-1, -1, ~SVM, -1);
+            case 0x8000_0007 -> leaf.masked(-1, -1, -1, ~INVARIANT_TSC);
             default -> leaf;
         };
     }

@@ -56,9 +56,24 @@ class CpuTemplateTest {
         Cpuid plain = ICE_LAKE.map(leaf -> switch (leaf.function()) {
             case 1 -> leaf.masked(-1, -1, ~(1 << 5), -1);
             case 0x8000_0001 -> leaf.masked(-1, -1, ~(1 << 2), -1);
+            case 0x8000_0007 -> leaf.masked(-1, -1, -1, ~(1 << 8));
             default -> leaf;
         });
-        assertEquals(plain.leaves(), CpuTemplate.HOST.applyTo(nested).leaves(), "all but VMX and SVM");
+        assertEquals(plain.leaves(), CpuTemplate.HOST.applyTo(nested).leaves(), "all but VMX, SVM and invariant TSC");
+    }
+
+    @ParameterizedTest
+    @EnumSource(CpuTemplate.class)
+    void noGuestSeesAnInvariantTsc(CpuTemplate template) {
+        assertEquals(
+                0, template.applyTo(ICE_LAKE).forVcpu(0, 1).leaf(0x8000_0007, 0).edx());
+    }
+
+    @Test
+    void aGuestThatWasSavedWithAnInvariantTscStillLoads() {
+        assertEquals(1 << 8, ICE_LAKE.leaf(0x8000_0007, 0).edx());
+        assertNull(ICE_LAKE.missingOn(
+                ICE_LAKE.map(leaf -> leaf.function() == 0x8000_0007 ? leaf.with(0, 0, 0, 0) : leaf)));
     }
 
     @Test

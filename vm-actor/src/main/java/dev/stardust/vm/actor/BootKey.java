@@ -22,6 +22,9 @@ final class BootKey {
     /** Changes with whatever makes other machines of the same specs. */
     private static final int VERSION = 1;
 
+    /** Boots cached under the name "kvm" saw an invariant TSC, and are not reused. */
+    private static final String OWN_MACHINE = "kvm-2";
+
     private BootKey() {}
 
     /** What the guest sees. */
@@ -75,7 +78,7 @@ final class BootKey {
         if (ofQemu && qemu.accelerator() == Accelerator.TCG) {
             return qemu.machine();
         }
-        return (ofQemu ? qemu.machine() : "kvm") + "/" + System.getProperty("os.version") + "/"
+        return (ofQemu ? qemu.machine() : OWN_MACHINE) + "/" + System.getProperty("os.version") + "/"
                 + HostFacts.HERE.processor();
     }
 }
