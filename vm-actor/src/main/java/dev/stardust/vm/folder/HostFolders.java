@@ -117,34 +117,12 @@ public final class HostFolders {
         }
     }
 
-    /**
-     * Root has a place of its own by a namespace of mounts. Anybody else is root in a namespace of users, whose others are those that
-     * /etc/subuid gives to that user, if it gives any: the guest's root is the node's user on the host.
-     */
+    /** Root needs only a mount namespace. */
     private static List<String> namespaces(boolean root) throws IOException {
-        String unshare = Programs.require("unshare", "util-linux").toString();
-        if (root) {
-            return List.of(unshare, "--mount");
-        }
-        List<String> all = List.of(unshare, "--user", "--map-root-user", "--map-auto", "--mount");
-        return works(all) ? all : List.of(unshare, "--user", "--map-root-user", "--mount");
-    }
-
-    private static boolean works(List<String> namespaces) throws IOException {
-        List<String> trial = new ArrayList<>(namespaces);
-        trial.add("true");
-        Process process = new ProcessBuilder(trial)
-                .redirectErrorStream(true)
-                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                .start();
-        try {
-            return process.waitFor() == 0;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException("interrupted while a folder was to be served", e);
-        } finally {
-            process.destroyForcibly();
-        }
+        Path unshare = Programs.require("unshare", "util-linux");
+        return root
+                ? List.of(unshare.toString(), "--mount")
+                : new UserNamespaces(unshare, Path.of("/proc/sys")).command();
     }
 
     /** Ends what serves folders to a VM, if there is anything, and removes its files. */
