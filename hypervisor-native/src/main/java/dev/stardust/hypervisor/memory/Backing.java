@@ -9,6 +9,11 @@ interface Backing extends AutoCloseable {
      */
     boolean discard(long at, long length);
 
+    /** Gives pages back to the host in any case. They read as zeros or as in the base from then on. */
+    default void release(long at, long length) {
+        var unused = discard(at, length);
+    }
+
     /** See {@link GuestMemory#addTouched}. */
     void addTouched(DirtyBitmap into);
 

@@ -61,6 +61,12 @@ final class BaseBacking implements Backing {
         return true;
     }
 
+    /** Needs no new mapping, so it works for single pages and however fragmented the guest's memory is. */
+    @Override
+    public void release(long at, long length) {
+        mapping.drop(ramAt + at, length);
+    }
+
     private boolean adjoins(long first, long count) {
         long next = replaced.nextSet(Math.max(0, first - 1));
         return next >= 0 && next <= first + count;

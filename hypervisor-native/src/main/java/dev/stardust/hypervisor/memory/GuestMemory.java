@@ -215,12 +215,32 @@ public final class GuestMemory implements AutoCloseable {
      * @throws GuestFaultException if the range is not in RAM
      */
     public long discard(long guestAddress, long length) {
+        return giveBack(guestAddress, length, true);
+    }
+
+    /**
+     * Like {@link #discard}, for a guest that does not rely on zeros: the pages may read as in the base afterwards. Unlike
+     * {@code discard}, this also frees small and scattered ranges of a clone.
+     *
+     * @return bytes given back, or 0
+     * @throws GuestFaultException if the range is not in RAM
+     */
+    public long release(long guestAddress, long length) {
+        return giveBack(guestAddress, length, false);
+    }
+
+    private long giveBack(long guestAddress, long length, boolean needsZeros) {
         long at = checkedAddress(guestAddress, length) - address;
         long pageMask = -DirtyBitmap.PAGE_SIZE;
         long from = (at + DirtyBitmap.PAGE_SIZE - 1) & pageMask;
         long bytes = ((at + length) & pageMask) - from;
         // What arrives later would replace what the guest has written there since.
-        if (bytes <= 0 || (arrival != null && !arrival.isWhole()) || !backing.discard(from, bytes)) {
+        if (bytes <= 0 || (arrival != null && !arrival.isWhole())) {
+            return 0;
+        }
+        if (!needsZeros) {
+            backing.release(from, bytes);
+        } else if (!backing.discard(from, bytes)) {
             return 0;
         }
         deviceDirty.setBytes(from, bytes);

@@ -152,6 +152,23 @@ class DiscardTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void scatteredSinglePagesAreReleasedWithoutNewMappings(boolean fromBase) throws IOException {
+        try (GuestMemory memory = open(fromBase)) {
+            fill(memory, 0, PAGES, WRITTEN);
+            memory.deviceDirty().clear();
+            for (long page = 0; page < PAGES; page += 2) {
+                assertEquals(PAGE, memory.release(page * PAGE, PAGE));
+            }
+            assertEquals(SIZE / 2, MemoryUse.of(memory).residentBytes());
+            assertEquals(1, MemoryUse.of(memory).mappings());
+            assertEquals(PAGES / 2, memory.deviceDirty().cardinality());
+            assertEquals(fromBase ? BASE_CONTENT : 0, memory.getU8(0));
+            assertEquals(WRITTEN, memory.getU8(PAGE));
+        }
+    }
+
     @Test
     void smallRangeOfABaseIsNotWorthAMappingUnlessItAdjoinsAnother() throws IOException {
         try (GuestMemory memory = open(true)) {

@@ -51,7 +51,7 @@ final class InflateQueue extends GivenPages {
             done++;
         }
         long bytes = (end - first) << DirtyBitmap.PAGE_SHIFT;
-        metrics.inflated(bytes, request.memory().discard(first << DirtyBitmap.PAGE_SHIFT, bytes));
+        metrics.inflated(bytes, request.memory().release(first << DirtyBitmap.PAGE_SHIFT, bytes));
         return true;
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio.balloon;
 
+import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
 
 /** A queue of free page reporting, section 5.5.6.7: the writable buffers of a request are the free pages themselves. */
@@ -44,9 +45,15 @@ final class ReportQueue extends GivenPages {
         long address = request.address(buffer) + done;
         long bytes = Math.min(left, PART_BYTES - address % PART_BYTES);
         done += bytes;
-        // A page given back reads as zeros.
-        boolean keep = mustKeepPoison && config.poisonVal() != 0;
-        metrics.reported(bytes, keep ? 0 : request.memory().discard(address, bytes));
+        metrics.reported(bytes, giveBack(request.memory(), address, bytes));
         return true;
+    }
+
+    private long giveBack(GuestMemory memory, long address, long bytes) {
+        if (!mustKeepPoison) {
+            return memory.release(address, bytes);
+        }
+        // A discarded page reads as zeros, which no other poison value survives.
+        return config.poisonVal() == 0 ? memory.discard(address, bytes) : 0;
     }
 }
