@@ -209,7 +209,7 @@ public final class QemuMachine implements LocalMachine {
         stopped = new CompletableFuture<>();
         moves = true;
         try {
-            saved = parts.kind().seal(parts.state().save(state -> {
+            saved = parts.seal(parts.state().save(state -> {
                 CompletableFuture.anyOf(stopped, state).join();
                 paused.run();
                 if (dirty instanceof DirtyByKernel) {
@@ -313,7 +313,7 @@ public final class QemuMachine implements LocalMachine {
             return saved;
         }
         try {
-            saved = parts.kind().seal(parts.state().save());
+            saved = parts.seal(parts.state().save());
             return saved;
         } catch (IOException e) {
             throw new MachineException(e.getMessage(), e);

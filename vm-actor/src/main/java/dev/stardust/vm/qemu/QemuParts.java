@@ -7,6 +7,7 @@ import dev.stardust.hypervisor.console.ThreadedConsole;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ConsoleThread;
 import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.memory.GuestMemory;
@@ -162,6 +163,11 @@ final class QemuParts {
     /** What a state of it fits. */
     QemuState kind() {
         return new QemuState(spec.machine().memoryMib(), spec.machine().vcpus(), host.accelerator());
+    }
+
+    /** Wraps a stream that QEMU has just written. */
+    MachineState seal(byte[] stream) {
+        return kind().seal(qemu.features().recordIn(stream));
     }
 
     QemuHost host() {

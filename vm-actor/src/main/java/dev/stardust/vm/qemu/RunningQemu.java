@@ -42,6 +42,7 @@ final class RunningQemu {
     private Monitor monitor;
     private volatile StateStream state;
     private PortForwards forwards;
+    private CpuFeatures features;
 
     /** @param ended hears the exit status and last words of the process */
     RunningQemu(
@@ -105,6 +106,7 @@ final class RunningQemu {
         }
         state = resources.add(new StateStream(monitor, spec.folder()));
         state.prepare(HostSystem.IS_LINUX);
+        features = CpuFeatures.of(monitor);
         if (HostSystem.IS_LINUX) {
             watch.take();
         }
@@ -155,12 +157,17 @@ final class RunningQemu {
         return state;
     }
 
+    CpuFeatures features() {
+        return features;
+    }
+
     PortForwards forwards() {
         return forwards;
     }
 
     /** Puts a state in, after which the guest runs if it is to. */
     void restore(byte[] stream, boolean runs) {
+        features.requireAllOf(stream);
         try {
             if (runs) {
                 state.expect();

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.MachineState;
@@ -513,6 +514,21 @@ class QemuMachineTest {
         String words = refused(to, cut.bytes());
         assertTrue(words.contains("qemu-system-x86_64:"), words);
         assertThrows(CompletionException.class, () -> done(machine(spec("none")).resume()));
+    }
+
+    @Test
+    void aStateIsRefusedByAMachineWhoseCpuLacksFeaturesThatTheGuestHasSeen() throws Exception {
+        QemuMachine from = machine(counting("from").withCpus(1, CpuTemplate.X86_64_V3));
+        done(from.resume());
+        MachineState state = from.pauseAndSave(() -> {}, () -> {});
+
+        String text = refused(machine(spec("older").withCpus(1, CpuTemplate.X86_64_V2)), state.bytes());
+        assertTrue(text.contains("CPU lacks features") && text.contains("CPUID 7.0.EBX"), text);
+
+        QemuMachine same = machine(spec("same").withCpus(1, CpuTemplate.X86_64_V3));
+        same.memory().write(0, all(from.memory()));
+        same.restoreState(state);
+        assertEquals(Phase.PAUSED, same.statusNow().phase());
     }
 
     private static String refused(QemuMachine to, byte[] state) {

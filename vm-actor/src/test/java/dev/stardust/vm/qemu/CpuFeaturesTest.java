@@ -1,0 +1,64 @@
+package dev.stardust.vm.qemu;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.hypervisor.machine.MachineException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class CpuFeaturesTest {
+    private static final CpuFeatures AVX2 = features(Map.of("1.0.ECX", 0x1000_0001L, "7.0.EBX", 0x20L));
+    private static final CpuFeatures SSE3 = features(Map.of("1.0.ECX", 1L));
+
+    /** The end of a stream as QEMU writes it, and as earlier versions stored it. */
+    private static final String PLAIN = "QEVM\0\6\0\0\0\23{\"page_size\": 4096}";
+
+    /** docs/formats-vmm.md. */
+    private static final String GOLDEN =
+            "QEVM\0\6\0\0\0\102{\"stardust_cpu\": \"1.0.ECX=10000001 7.0.EBX=20\", \"page_size\": 4096}";
+
+    private static CpuFeatures features(Map<String, Long> words) {
+        return new CpuFeatures(new TreeMap<>(words));
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(StandardCharsets.ISO_8859_1);
+    }
+
+    @Test
+    void featuresAreRecordedAsDocumented() {
+        assertEquals(GOLDEN, new String(AVX2.recordIn(bytes(PLAIN)), StandardCharsets.ISO_8859_1));
+    }
+
+    @Test
+    void anOlderCpuIsRefusedWithEveryMissingBit() {
+        String text = assertThrows(MachineException.class, () -> SSE3.requireAllOf(bytes(GOLDEN)))
+                .getMessage();
+        assertTrue(text.contains("(CPUID 1.0.ECX bits 0x10000000, CPUID 7.0.EBX bits 0x20)"), text);
+    }
+
+    @Test
+    void theSameOrANewerCpuIsAccepted() {
+        assertDoesNotThrow(() -> AVX2.requireAllOf(bytes(GOLDEN)));
+        assertDoesNotThrow(() -> AVX2.requireAllOf(SSE3.recordIn(bytes(PLAIN))));
+    }
+
+    @Test
+    void aStateOfAnEarlierVersionIsAccepted() {
+        assertDoesNotThrow(() -> SSE3.requireAllOf(bytes(PLAIN)));
+    }
+
+    @Test
+    void aTruncatedStreamIsLeftForQemuToRefuse() {
+        for (int length = 0; length < GOLDEN.length(); length++) {
+            byte[] cut = Arrays.copyOf(bytes(GOLDEN), length);
+            assertDoesNotThrow(() -> SSE3.requireAllOf(cut));
+        }
+    }
+}
