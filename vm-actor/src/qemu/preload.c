@@ -3,6 +3,8 @@
    - The RAM of a clone is a private mapping of its base. QEMU opens that file to be written, though it only reads it, and what runs
      QEMU may not: the file named by STARDUST_BASE is opened to be read. QEMU is told that this memory is shared, so that it leaves it
      out of the state that it tells, and shares it with nobody. With STARDUST_HERE and STARDUST_WANTED the base is still arriving.
+   - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so the
+     hole is skipped and only the clone's private copy of the page is dropped.
    - A guest on a network that QEMU makes up reaches the host's loopback by the gateway's address. It must not: there is the node.
      No connection and no packet goes there, but for questions to a name server.
    - It keeps its log of written pages to itself. So its worker gets a userfaultfd of it, for a log of the kernel's (WriteWatch).
@@ -45,6 +47,10 @@ enum { USER_MODE_ONLY = 1, FEATURE_WP_SHMEM = 1 << 12, FEATURE_WP_ASYNC = 1 << 1
 
 static int ram_fd = -1;
 
+/* The RAM of a clone; empty in any other machine. */
+static char *clone_ram;
+static size_t clone_bytes;
+
 static int open_by(const char *name, const char *path, int flags, mode_t mode) {
   const char *base = getenv("STARDUST_BASE");
   opener *real = (opener *)dlsym(RTLD_NEXT, name);
@@ -81,6 +87,10 @@ static void *map_by(const char *name, void *at, size_t length, int access, int f
   const char *base = getenv("STARDUST_BASE");
   void *ram = real(at, length, access, base ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, fd, offset);
   if (ram == MAP_FAILED) return ram;
+  if (base) {
+    clone_ram = ram;
+    clone_bytes = length;
+  }
   hand_over_watch(ram);
   const char *here = getenv("STARDUST_HERE");
   if (here && !arrival_begin(ram, length, base, here, getenv("STARDUST_WANTED"), 1)) return MAP_FAILED;
@@ -93,6 +103,42 @@ void *mmap(void *at, size_t length, int access, int flags, int fd, off_t offset)
 
 void *mmap64(void *at, size_t length, int access, int flags, int fd, off64_t offset) {
   return map_by("mmap64", at, length, access, flags, fd, offset);
+}
+
+int fallocate(int fd, int mode, off_t offset, off_t length) {
+  if (clone_ram && fd == ram_fd && (mode & FALLOC_FL_PUNCH_HOLE)) return 0;
+  return syscall(SYS_fallocate, fd, mode, offset, length);
+}
+
+int fallocate64(int fd, int mode, off64_t offset, off64_t length) { return fallocate(fd, mode, offset, length); }
+
+static int is_zero(const char *bytes, size_t length) { return bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0; }
+
+static int is_zero_in_base(const char *page) {
+  char content[PAGE_BYTES];
+  return pread(ram_fd, content, PAGE_BYTES, page - clone_ram) == PAGE_BYTES && is_zero(content, PAGE_BYTES);
+}
+
+/* Drops those pages of a range that read as zeros afterwards. */
+static int drop_where_base_is_zero(char *begin, char *end) {
+  for (char *page = begin; page < end; page += PAGE_BYTES) {
+    char *first = page;
+    while (page < end && is_zero_in_base(page)) page += PAGE_BYTES;
+    if (page > first && syscall(SYS_madvise, first, page - first, MADV_DONTNEED) < 0) return -1;
+  }
+  return 0;
+}
+
+/* A dropped page of a clone reads as in the base again. That is harmless for pages in the balloon, which QEMU drops one by one. Larger
+   ranges come from free page reporting, and a guest that zeroes what it frees (init_on_free) relies on finding zeros there later.
+   QEMU does not reveal whether the guest does, so a range that holds only zeros keeps them. */
+int madvise(void *at, size_t length, int advice) {
+  char *begin = at;
+  int of_clone = (uintptr_t)begin - (uintptr_t)clone_ram < clone_bytes;
+  if (of_clone && advice == MADV_DONTNEED && length > PAGE_BYTES && is_zero(begin, length)) {
+    return drop_where_base_is_zero(begin, begin + length);
+  }
+  return syscall(SYS_madvise, at, length, advice);
 }
 
 static mode_t mode_of(int flags, va_list more) {

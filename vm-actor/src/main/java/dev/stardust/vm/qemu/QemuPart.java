@@ -63,6 +63,11 @@ public record QemuPart(
         return new QemuPart(name, words, drive, socket, forwards, other);
     }
 
+    /** Whether the guest gives memory back to the host through this device. */
+    boolean isBalloon() {
+        return words.stream().anyMatch(word -> word.startsWith("virtio-balloon-"));
+    }
+
     /** Whether another process than QEMU writes to the guest's memory for it. */
     boolean isServedOutside() {
         return words.stream().anyMatch(word -> word.startsWith("vhost-user-"));

@@ -250,7 +250,8 @@ final class QemuParts {
             memory = resources.add(GuestMemory.fromBase(base, memoryLayout()));
             begin(meanwhile, () -> {
                 qemu.start(base.toString(), false, Preload.environment(spec.folder(), base), resources);
-                basePages = new BasePages(base, memory, qemu.process().pid());
+                boolean balloon = spec.parts().stream().anyMatch(QemuPart::isBalloon);
+                basePages = new BasePages(base, memory, qemu.process().pid(), balloon);
             });
         }
     }
