@@ -203,10 +203,13 @@ static char swap_arp_notify(char setting) {
 
 typedef bool change_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]);
 
-/* Without the announcement QEMU's user network would go on sending to the old address, and published ports would hang. */
-static bool announced(change_mac *change, int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
+/*
+ * Without the announcement QEMU's user network would go on sending to the old address, and published ports would hang.
+ * Not for a shared network: there the IP address that is announced is still that of the VM which was copied.
+ */
+static bool set_and_announce(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
     char before = swap_arp_notify('1');
-    bool changed = change(interface, hardware);
+    bool changed = link_set_mac(interface, hardware);
     int error = errno;
     swap_arp_notify(before);
     errno = error;
@@ -229,7 +232,7 @@ static const char *change_macs(const struct frame *frame, change_mac *change, bo
             wrong = "no interface for a hardware address";
         } else if (!has_address(interface, field.bytes)) {
             *renewed = true;
-            wrong = announced(change, interface, field.bytes) ? NULL : "cannot change a hardware address";
+            wrong = change(interface, field.bytes) ? NULL : "cannot change a hardware address";
         }
     }
     return wrong;
@@ -237,7 +240,7 @@ static const char *change_macs(const struct frame *frame, change_mac *change, bo
 
 void network_set_macs(const struct frame *frame) {
     bool renewed;
-    const char *wrong = change_macs(frame, link_set_mac, &renewed);
+    const char *wrong = change_macs(frame, set_and_announce, &renewed);
     if (wrong != NULL) {
         fail(frame->stream, errno, "%s", wrong);
     } else {

@@ -338,10 +338,13 @@ final class GuestAgents {
                 : guest.agent.stir(seed);
         GuestNetwork network = guest.network;
         if (guest.spec.itself() == null && !network.macs().isEmpty()) {
-            CompletionStage<Void> addressed = network.address() == null
-                    ? guest.agent.setMacs(network.macs())
-                    : guest.agent.newNetwork(network.macs(), network.address());
-            told = told.thenCombine(addressed, (done, renewed) -> null);
+            if (!network.userMacs().isEmpty()) {
+                told = told.thenCombine(guest.agent.setMacs(network.userMacs()), (done, renewed) -> null);
+            }
+            if (network.address() != null) {
+                told = told.thenCombine(
+                        guest.agent.newNetwork(network.macs(), network.address()), (done, renewed) -> null);
+            }
         }
         told.whenComplete((done, failure) -> {
             if (failure != null) {

@@ -35,6 +35,11 @@ record GuestNetwork(List<String> macs, String address) {
         return HexFormat.ofDelimiter(":").formatHex(mac);
     }
 
+    /** The leading MAC addresses that are on QEMU's user network, where a copy keeps its IP address. */
+    List<String> userMacs() {
+        return address == null ? macs : macs.subList(0, address.equals(LinuxWords.QEMU_ADDRESS) ? 1 : 0);
+    }
+
     /** Adds the NAT interfaces of a VM on QEMU. QEMU provides these itself, so the host knows only the bridged ones. */
     GuestNetwork withUserNetworks(ResolvedSpec spec) {
         if (spec.id() == null && macs.isEmpty()) {

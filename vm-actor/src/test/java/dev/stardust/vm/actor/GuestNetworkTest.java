@@ -55,5 +55,9 @@ final class GuestNetworkTest {
         assertEquals(
                 new GuestNetwork(List.of(GuestNetwork.userMac(spec, 0), "02:00:00:00:00:08"), LinuxWords.QEMU_ADDRESS),
                 ofHost.withUserNetworks(spec));
+        assertEquals(
+                List.of(GuestNetwork.userMac(spec, 0)),
+                ofHost.withUserNetworks(spec).userMacs());
+        assertEquals(List.of(), ofHost.userMacs());
     }
 }

@@ -57,11 +57,19 @@ class CloneNetworkTest {
                     assertTrue(guest.run("ip addr show eth1").contains(SECOND), said);
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.1 dev eth0"), said);
 
+                    outside.run("ip addr add 10.9.0.1/24 dev eth0");
+                    outside.run("ip neigh replace 10.9.0.3 lladdr " + FIRST + " dev eth0 nud stale");
                     spoken.setMacs(List.of("02:00:00:00:00:99"))
                             .toCompletableFuture()
                             .get(WAIT_S, TimeUnit.SECONDS);
                     assertTrue(guest.run("ip link show eth0").contains("02:00:00:00:00:99"));
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.1 dev eth0"), "routes stay");
+                    assertTrue(outside.run("ip neigh show 10.9.0.3").contains("02:00:00:00:00:99"), "it is announced");
+
+                    renew(spoken, "10.9.0.4/24,10.9.0.1");
+                    assertTrue(
+                            outside.run("ip neigh show 10.9.0.3").contains("02:00:00:00:00:99"),
+                            "a clone does not claim the IP address of its source");
                 }
             } finally {
                 agent.destroy();
