@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.libc.ListeningSockets;
@@ -66,9 +67,10 @@ class CloneNetworkTest {
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.1 dev eth0"), "routes stay");
                     assertTrue(outside.run("ip neigh show 10.9.0.3").contains("02:00:00:00:00:99"), "it is announced");
 
+                    outside.run("sysctl -w net.ipv4.conf.eth0.arp_accept=1");
                     renew(spoken, "10.9.0.4/24,10.9.0.1");
-                    assertTrue(
-                            outside.run("ip neigh show 10.9.0.3").contains("02:00:00:00:00:99"),
+                    assertFalse(
+                            outside.run("ip neigh show 10.9.0.3").contains(FIRST),
                             "a clone does not claim the IP address of its source");
                 }
             } finally {
