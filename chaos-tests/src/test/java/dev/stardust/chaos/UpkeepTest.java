@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -86,7 +87,7 @@ class UpkeepTest {
         operator.await("/events?name=again", "", "restart 2 follows");
         operator.out("stop again");
         operator.await("/vms/again", "state", "stopped");
-        assertEquals("", operator.of("again", "reason"));
+        assertTrue(operator.of("again", "reason").startsWith("requested by "), operator.of("again", "reason"));
         assertEquals("ended", operator.of("once", "state"));
         assertTrue(operator.out("events again")
                 .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*request stop VM again, by \\S*127.0.0.1.*"));
@@ -200,6 +201,57 @@ class UpkeepTest {
         });
         operator.out("migrate slow --cancel");
         operator.out("deployment rm --force slow");
+    }
+
+    @Test
+    void stopAndForcedRemovalCancelAMigration() throws Exception {
+        operator.out("run --name torn --memory 32MiB --host node-1 --args fill_mib=16");
+        for (String command : List.of("stop torn", "rm --force torn")) {
+            if (operator.of("torn", "state").equals("stopped")) {
+                assertEquals("node-1", operator.of("torn", "host"));
+                assertTrue(operator.out("ps").matches("(?s).*torn +stopped .* requested by \\S+@127.0.0.1\n.*"));
+                assertTrue(operator.out("explain torn").contains("stopped: requested by "));
+                assertTrue(operator.out("events torn").contains("stopped: requested by "));
+                operator.out("start torn");
+            }
+            works("torn", "node-1");
+            String job = cluster.api()
+                    .post("/vms/torn/migrate", Map.of("to", "node-2", "mibPerSecond", 1))
+                    .path("job")
+                    .asText();
+            operator.await("/vms/torn", "state", "outgoing");
+            operator.type("rm torn").refused(4, "stop it first");
+            operator.out(command);
+            operator.await("/jobs/" + job, "message", "it was cancelled");
+        }
+        operator.type("inspect torn").refused(3, "torn");
+        Path onTarget = cluster.nodes().member("node-2").vmFolder("torn");
+        LocalCluster.await("the target has no copy", Operator.LIMIT_MS, () -> Files.notExists(onTarget));
+    }
+
+    @Test
+    void aVmThatADrainStoppedRestartsWhenItsHostIsReady() throws Exception {
+        operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
+        try {
+            operator.out("drain node-3 --deadline 0s");
+            operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; a restart follows");
+        } finally {
+            operator.out("node ready node-3");
+        }
+        operator.await("/vms/loyal", "state", "running");
+        operator.out("rm --force loyal");
+    }
+
+    @Test
+    void aDryRunThroughTheApiDeploysNothing() {
+        JsonNode job = cluster.api().postText("/deployments?dry-run=true", file("dry", "", "name: dry"), Map.of());
+        assertEquals(
+                "new",
+                Jobs.await(cluster.api(), job, "", state -> {})
+                        .at("/changes/0/change")
+                        .asText());
+        assertFalse(cluster.api().get("/vms").findValuesAsText("name").contains("dry"));
+        assertFalse(cluster.api().get("/deployments").findValuesAsText("name").contains("dry"));
     }
 
     @Test

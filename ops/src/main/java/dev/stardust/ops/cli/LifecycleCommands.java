@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -46,9 +47,10 @@ final class LifecycleCommands {
     @Command(
             name = "stop",
             mixinStandardHelpOptions = true,
-            description = "Ends VMs; their disks are kept, but for those of --rm.")
+            description = "Ends VMs; their disks are kept, but for those of --rm. A running migration is cancelled.")
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
+        private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
 
         /** What a guest has, after its command has ended, to end all else and write to its disks. */
         private static final int REST_S = 10;
@@ -116,7 +118,7 @@ final class LifecycleCommands {
             while (System.nanoTime() - beganNs < TimeUnit.SECONDS.toNanos(limitS)) {
                 String state = client.tree(Vms.GET, null, "", vm).path("state").asText();
                 // A guest whose command has ended is "stopping" while it writes all to its disks.
-                if (!state.equals("running") && !state.equals("stopping")) {
+                if (!SHUTTING_DOWN.contains(state)) {
                     return true;
                 }
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
@@ -183,7 +185,7 @@ final class LifecycleCommands {
     static final class Remove extends OnVms {
         @Option(
                 names = {"-f", "--force"},
-                description = "also when running, when its host is lost, or when it is gone already")
+                description = "also when running or migrating, when its host is lost, or when it is gone already")
         private boolean force;
 
         @Override

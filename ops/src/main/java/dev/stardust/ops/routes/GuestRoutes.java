@@ -78,7 +78,7 @@ final class GuestRoutes {
                 .on(Guests.BEGIN, call -> begin(call.word("vm"), call.body()))
                 .on(Guests.INPUT, call -> write(call.word("vm"), call.word("session"), input(call.body()), 0))
                 .on(Guests.OUTPUT, call -> read(call.word("vm"), call.word("session"), call.is(PlainBytes.TYPE)))
-                .on(Guests.SIGNAL, call -> signal(call.word("vm"), call.body().signal()))
+                .on(Guests.SIGNAL, call -> signal(call.word("vm"), call.body().signal(), Witness.asker(call)))
                 .on(Guests.COPY, call -> copy(call.word("vm"), call.body()))
                 .on(Guests.STEP, call -> step(call.word("vm"), call.word("copy"), call.body()));
     }
@@ -139,7 +139,7 @@ final class GuestRoutes {
     }
 
     /** Looks on at the command just as long as it takes to send it that. */
-    private CompletionStage<Named> signal(String vm, String text) {
+    private CompletionStage<Named> signal(String vm, String text, String client) {
         int number = Signals.number(text)
                 .orElseThrow(
                         () -> new ClusterException(ErrorCode.USAGE, "a signal is like TERM or 15, not '" + text + "'"));
@@ -151,7 +151,13 @@ final class GuestRoutes {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT, "the command of VM " + vm + " has ended " + running.error());
                     }
-                    return write(vm, session, input(Input.ofSignal(number)), 0);
+                    GuestInput signal = input(Input.ofSignal(number));
+                    String sender = client.isEmpty() ? "a client" : client;
+                    return this.<GuestPart>ask(
+                            vm,
+                            session,
+                            "a signal to " + vm,
+                            replyTo -> new GuestRequest.AtGuest(vm, session, signal, sender, replyTo));
                 })
                 .thenCompose(sent -> write(vm, session, input(Input.LEAVE), 0))
                 .thenApply(left -> new Named(vm));

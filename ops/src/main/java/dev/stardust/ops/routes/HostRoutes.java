@@ -105,12 +105,11 @@ final class HostRoutes {
                             ErrorCode.NOT_FOUND,
                             "host " + name + " is not drained, or no more: 'stardust drain " + name + "' begins that"))
                     .stopAtMs();
+            String deadline =
+                    stopAtMs == null ? null : Instant.ofEpochMilli(stopAtMs).toString();
             if (!picture.living().contains(host)) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "host " + name + " " + picture.stateOf(host).words()
-                                + ": the drain is noted, and begins once it is back; 'stardust node ready " + name
-                                + "' calls it off");
+                return CompletableFuture.completedStage(
+                        new Drain(picture.hostName(host), deadline, stranded(picture, host)));
             }
             return member.hostDesk()
                     .look(host)
@@ -123,14 +122,22 @@ final class HostRoutes {
                         return CompletableFuture.allOf(vms.toArray(CompletableFuture[]::new))
                                 .thenApply(done -> new Drain(
                                         picture.hostName(host),
-                                        stopAtMs == null
-                                                ? null
-                                                : Instant.ofEpochMilli(stopAtMs).toString(),
+                                        deadline,
                                         vms.stream()
                                                 .map(CompletableFuture::join)
                                                 .toList()));
                     });
         });
+    }
+
+    /** The VMs of a drained host whose node is down. */
+    private static List<Leaving> stranded(Picture picture, String host) {
+        String why = "host " + picture.hostName(host) + " "
+                + picture.stateOf(host).words() + ", so the drain begins when it is back";
+        return picture.placements().entrySet().stream()
+                .filter(placed -> placed.getValue().host().equals(host))
+                .map(placed -> new Leaving(placed.getKey(), "stays", "", why))
+                .toList();
     }
 
     /** Why a migration failed only its source knows. */

@@ -17,6 +17,7 @@ import dev.stardust.ops.resource.Upkeep.Shift;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.actor.Reasons;
+import dev.stardust.scheduler.collect.Collector;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
@@ -133,15 +134,16 @@ final class UpkeepRoutes {
     private CompletionStage<Upkeep.Freed> prune(boolean boots) {
         Member member = node.get();
         return prunes.run(() -> member.catalog()
-                .change(
-                        "forgetting boots",
-                        picture -> new Change<>(
-                                List.of(),
-                                picture.all(Kind.BOOTS).keySet().stream()
-                                        .filter(key -> boots)
-                                        .map(Kind.BOOTS::delete)
-                                        .toList(),
-                                null))
+                .change("forgetting boots", picture -> {
+                    Collector.requireAll(picture); // Before any cached boot is deleted.
+                    return new Change<>(
+                            List.of(),
+                            picture.all(Kind.BOOTS).keySet().stream()
+                                    .filter(key -> boots)
+                                    .map(Kind.BOOTS::delete)
+                                    .toList(),
+                            null);
+                })
                 .thenApplyAsync(
                         forgotten ->
                                 new Upkeep.Freed(member.keepers().collector().collect(0)),

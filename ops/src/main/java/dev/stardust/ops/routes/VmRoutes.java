@@ -18,6 +18,7 @@ import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.HostState;
@@ -56,10 +57,10 @@ final class VmRoutes {
                 .on(Vms.GET, call -> get(call.word("vm")))
                 .on(Vms.REMOVE, call -> remove(call.word("vm"), call.is("force")))
                 .on(Vms.DEVICES, call -> devices(call.word("vm")))
-                .on(Vms.START, call -> act(call.word("vm"), HostActor.Verb.START))
-                .on(Vms.STOP, call -> act(call.word("vm"), HostActor.Verb.STOP))
-                .on(Vms.SHUT_DOWN, call -> act(call.word("vm"), HostActor.Verb.SHUT_DOWN, patienceS(call)))
-                .on(Vms.POWER_BUTTON, call -> act(call.word("vm"), HostActor.Verb.POWER_BUTTON))
+                .on(Vms.START, call -> start(call.word("vm")))
+                .on(Vms.STOP, call -> stop(call, HostActor.Verb.STOP, null))
+                .on(Vms.SHUT_DOWN, call -> stop(call, HostActor.Verb.SHUT_DOWN, patienceS(call)))
+                .on(Vms.POWER_BUTTON, call -> stop(call, HostActor.Verb.POWER_BUTTON, null))
                 .on(Vms.BALLOON, call -> setBalloon(call.word("vm"), call.body().target()));
     }
 
@@ -269,14 +270,20 @@ final class VmRoutes {
         return call.all(Vms.TIME).isEmpty() ? null : (int) Math.min(call.number(Vms.TIME), Integer.MAX_VALUE);
     }
 
-    private CompletionStage<Named> act(String vm, HostActor.Verb verb) {
-        return act(vm, verb, null);
+    private CompletionStage<Named> start(String vm) {
+        return act(vm, HostActor.Verb.START, null, null);
     }
 
-    private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS) {
+    private CompletionStage<Named> stop(Call<?> call, HostActor.Verb verb, Integer patienceS) {
+        String vm = call.word("vm");
+        return MigrationCanceller.settle(node.get(), vm)
+                .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(Witness.asker(call))));
+    }
+
+    private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {
         String what = verb.name().toLowerCase(Locale.ROOT) + " of VM " + vm;
         return node.get()
-                .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, told -> new HostActor.Act(vm, verb, patienceS, told))
+                .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, told -> new HostActor.Act(vm, verb, patienceS, cause, told))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Named(vm);
@@ -285,13 +292,15 @@ final class VmRoutes {
 
     /** Shuts it down, and starts it from its disks. */
     CompletionStage<Named> reboot(String vm) {
-        return act(vm, HostActor.Verb.END).thenCompose(stopped -> act(vm, HostActor.Verb.START));
+        return act(vm, HostActor.Verb.END, null, StopCause.RECONFIGURATION).thenCompose(stopped -> start(vm));
     }
 
     CompletionStage<Named> remove(String vm, boolean force) {
-        return node.get()
-                .leader()
-                .decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo))
+        Member member = node.get();
+        CompletionStage<Void> settled =
+                force ? MigrationCanceller.settle(member, vm) : CompletableFuture.completedStage(null);
+        return settled.thenCompose(
+                        done -> member.leader().decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo)))
                 .thenApply(done -> new Named(vm));
     }
 }

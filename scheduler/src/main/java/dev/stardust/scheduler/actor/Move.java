@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -99,10 +100,10 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
-                (catalog, hosts, progress) -> begin(catalog, hosts, vm));
+                (catalog, hosts, progress) -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name)));
     }
 
-    private CompletionStage<Void> begin(Catalog catalog, HostDesk hosts, VmEntry vm) {
+    private CompletionStage<Void> begin(Catalog catalog, HostDesk hosts, VmEntry vm, Optional<ArrivalEntry> arrival) {
         String spec = Json.write(vm.spec());
         return hosts.hosts()
                 .<Migrations.Command, Migrations.Answer>ask(
@@ -113,14 +114,22 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                         told -> new Migrations.Migrate(attempt, spec, terms, told))
                 .thenCompose(answer -> answer.code() == null
                         ? CompletableFuture.completedFuture(null)
-                        : unbook(catalog).thenApply(done -> {
+                        : unbook(catalog, arrival).thenApply(done -> {
                             throw new ClusterException(answer.code(), answer.message());
                         }));
     }
 
-    private CompletionStage<Void> unbook(Catalog catalog) {
+    /** Undoes the plan of a migration that the source refused. */
+    private CompletionStage<Void> unbook(Catalog catalog, Optional<ArrivalEntry> arrival) {
+        String vm = attempt.vm();
+        Op restore = arrival.<Op>map(before -> Kind.ARRIVALS.put(vm, before)).orElse(Kind.ARRIVALS.delete(vm));
         return catalog.change(
                 "giving room back",
-                picture -> new Change<>(List.of(), List.of(Kind.BOOKINGS.delete(attempt.vm())), null));
+                picture -> new Change<>(
+                        List.of(picture.unchanged(Kind.PLACEMENTS, vm)),
+                        picture.isAt(vm, attempt.source(), attempt.epoch())
+                                ? List.of(Kind.BOOKINGS.delete(vm), restore)
+                                : List.of(Kind.BOOKINGS.delete(vm)),
+                        null));
     }
 }

@@ -8,6 +8,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostState;
@@ -37,6 +38,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
 
     /** What a command may take to end in such a guest: it is its volumes that count. */
     private static final int PATIENCE_S = 3;
+
+    private static final StopCause REMOVAL = new StopCause(StopCause.Kind.REQUEST, "it is being removed");
 
     @Override
     public WishPlan plan(Picture picture) {
@@ -92,7 +95,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         host,
                         vm,
                         WRITE_LIMIT,
-                        told -> new HostActor.Act(vm, HostActor.Verb.SHUT_DOWN, PATIENCE_S, told))
+                        told -> new HostActor.Act(vm, HostActor.Verb.SHUT_DOWN, PATIENCE_S, REMOVAL, told))
                 .thenCompose(asked -> awaitRest(hosts, host, endNs));
     }
 

@@ -113,8 +113,8 @@ public final class Collector implements AutoCloseable {
         }
     }
 
-    /** Only its own node knows what a host's VMs lie on. */
-    private static void requireAll(Picture picture) {
+    /** Refuses a collection while a host cannot take part: only its own node knows what a host's VMs lie on. */
+    public static void requireAll(Picture picture) {
         picture.hosts().forEach((host, entry) -> {
             if (!picture.living().contains(host)) {
                 throw new ClusterException(

@@ -10,6 +10,7 @@ import dev.stardust.scheduler.placement.GuardPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
@@ -39,6 +40,9 @@ public final class Caretaker implements AutoCloseable {
     private static final int TRIES = 10;
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration AGAIN = Duration.ofSeconds(5);
+
+    private static final StopCause MOVED_AWAY =
+            new StopCause(StopCause.Kind.UNWANTED, "it has failed over to another host");
 
     private final String host;
     private final Catalog catalog;
@@ -182,7 +186,7 @@ public final class Caretaker implements AutoCloseable {
     }
 
     private CompletionStage<Void> act(String vm, HostActor.Verb verb) {
-        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.Act(vm, verb, told))
+        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.Act(vm, verb, null, MOVED_AWAY, told))
                 .thenAccept(VmReply::orThrow);
     }
 

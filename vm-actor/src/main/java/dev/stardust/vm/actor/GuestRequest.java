@@ -33,8 +33,15 @@ public sealed interface GuestRequest extends HostActor.Command, ClusterMessage {
      * Do something to that command, or see what it wrote.
      *
      * @param input what to do, or null to see
+     * @param signalledBy the client that sends a signal to the VM's main command; otherwise null
      */
-    record AtGuest(String vm, String session, GuestInput input, ActorRef<GuestPart> replyTo) implements GuestRequest {}
+    record AtGuest(String vm, String session, GuestInput input, String signalledBy, ActorRef<GuestPart> replyTo)
+            implements GuestRequest {
+        /** A request that is no signal to the main command. */
+        public AtGuest(String vm, String session, GuestInput input, ActorRef<GuestPart> replyTo) {
+            this(vm, session, input, null, replyTo);
+        }
+    }
 
     /** Begin to copy a file to or from a VM's guest. */
     record BeginCopy(String vm, String copy, CopyOrder order, ActorRef<CopyPart> replyTo) implements GuestRequest {}

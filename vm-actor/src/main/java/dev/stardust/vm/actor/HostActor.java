@@ -77,9 +77,19 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
      * Do that.
      *
      * @param patienceS how long the guest's command may take to end, or null for what its VM says; null of an older version
+     * @param cause who or what stops the VM, for the verbs that do; an older version sends none
      */
-    public record Act(String vm, Verb verb, Integer patienceS, ActorRef<VmReply> replyTo)
+    public record Act(String vm, Verb verb, Integer patienceS, StopCause cause, ActorRef<VmReply> replyTo)
             implements Command, ClusterMessage {
+        public Act {
+            cause = cause == null ? StopCause.UNNAMED : cause;
+        }
+
+        /** Without a cause. */
+        public Act(String vm, Verb verb, Integer patienceS, ActorRef<VmReply> replyTo) {
+            this(vm, verb, patienceS, null, replyTo);
+        }
+
         /** With no patience in particular. */
         public Act(String vm, Verb verb, ActorRef<VmReply> replyTo) {
             this(vm, verb, null, replyTo);
@@ -212,7 +222,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(DeleteVolume.class, this::onDeleteVolume)
                 .onMessage(VolumeOrder.class, this::onVolumeOrder)
                 .onMessage(Describe.class, this::onDescribe)
-                .onMessage(GuestRequest.class, m -> at(() -> guestDesk.answer(m)))
+                .onMessage(GuestRequest.class, this::onGuestRequest)
                 .onMessage(HostGuests.News.class, m -> at(() -> hostGuests.hear(m)))
                 .onMessage(SaveBase.class, this::onSaveBase)
                 .onMessage(SetBalloon.class, this::onSetBalloon)
@@ -232,6 +242,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> at(Runnable work) {
         work.run();
         return this;
+    }
+
+    private Behavior<Command> onGuestRequest(GuestRequest m) {
+        hostGuests.noteSignal(m);
+        return at(() -> guestDesk.answer(m));
     }
 
     private Behavior<Command> onStartVm(StartVm m) {
@@ -308,35 +323,41 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onAct(Act m) {
-        if ((m.verb() == Verb.POWER_BUTTON || m.verb() == Verb.SHUT_DOWN)
-                && running(m.vm()).isPresent()) {
-            forward(m.vm(), new VmCommand.StayDown(Objects.requireNonNullElse(m.patienceS(), 0)), reply -> {});
-        }
         return switch (m.verb()) {
             case STOP -> apply(m, new VmEvent.StopRequested());
             case END -> apply(m, new VmEvent.EndRequested());
             case START -> start(m);
             case REMOVE -> apply(m, new VmEvent.RemoveRequested());
-            case POWER_BUTTON -> pressPowerButton(m);
-            case SHUT_DOWN -> shutDown(m);
+            case POWER_BUTTON, SHUT_DOWN -> shutDown(m);
         };
     }
 
     private Behavior<Command> apply(Act m, VmEvent event) {
-        return forward(m.vm(), new VmCommand.Apply(event, m.replyTo()::tell), m.replyTo()::tell);
+        return forward(m.vm(), new VmCommand.Apply(event, m.cause(), m.replyTo()::tell), m.replyTo()::tell);
     }
 
-    private Behavior<Command> pressPowerButton(Act m) {
-        return askGuest(m.vm(), "cannot be asked to end", Machine::pressPowerButton, m.replyTo());
-    }
-
+    /** The VM is marked as stopped first, since its guest may power off before the request returns. */
     private Behavior<Command> shutDown(Act m) {
-        guests.agents().shutDown(m.vm(), m.patienceS()).whenComplete((done, failure) -> m.replyTo()
-                .tell(
-                        failure == null
-                                ? VmReply.done(m.vm())
-                                : VmReply.failed(m.vm(), ErrorCode.REFUSED, Causes.text(failure))));
-        return this;
+        Kept kept = vms.get(m.vm());
+        if (kept != null && kept.view().in(VmState.OUTGOING, VmState.INCOMING)) {
+            String message = "VM " + m.vm() + " has begun to migrate and was not shut down: try again";
+            m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, message));
+            return this;
+        }
+        boolean runs = running(m.vm()).isPresent();
+        if (runs) {
+            kept.actor().tell(new VmCommand.StayDown(Objects.requireNonNullElse(m.patienceS(), 0), m.cause()));
+        }
+        Consumer<VmReply> reply = result -> {
+            if (runs && !result.ok()) {
+                kept.actor().tell(new VmCommand.ShutDownRefused());
+            }
+            m.replyTo().tell(result);
+        };
+        if (m.verb() == Verb.POWER_BUTTON) {
+            return askGuest(m.vm(), "cannot be asked to end", Machine::pressPowerButton, reply);
+        }
+        return replyWhenDone(m.vm(), guests.agents().shutDown(m.vm(), m.patienceS()), reply);
     }
 
     private Behavior<Command> onSetBalloon(SetBalloon m) {
@@ -344,24 +365,22 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 m.vm(),
                 "cannot be asked for memory",
                 machine -> machine.tell("balloon", m.targetMib() * BYTES_PER_MIB),
-                m.replyTo());
+                m.replyTo()::tell);
     }
 
     private Behavior<Command> askGuest(
-            String vm,
-            String otherwise,
-            Function<RemoteMachine, CompletionStage<Void>> what,
-            ActorRef<VmReply> replyTo) {
+            String vm, String otherwise, Function<RemoteMachine, CompletionStage<Void>> what, Consumer<VmReply> reply) {
         Optional<RemoteMachine> machine = running(vm);
         if (machine.isEmpty()) {
-            replyTo.tell(VmReply.failed(vm, ErrorCode.CONFLICT, "VM " + vm + " does not run: it " + otherwise));
+            reply.accept(VmReply.failed(vm, ErrorCode.CONFLICT, "VM " + vm + " does not run: it " + otherwise));
             return this;
         }
-        what.apply(machine.get())
-                .whenComplete((done, failure) -> replyTo.tell(
-                        failure == null
-                                ? VmReply.done(vm)
-                                : VmReply.failed(vm, ErrorCode.REFUSED, Causes.text(failure))));
+        return replyWhenDone(vm, what.apply(machine.get()), reply);
+    }
+
+    private Behavior<Command> replyWhenDone(String vm, CompletionStage<?> work, Consumer<VmReply> reply) {
+        work.whenComplete((done, failure) -> reply.accept(
+                failure == null ? VmReply.done(vm) : VmReply.failed(vm, ErrorCode.REFUSED, Causes.text(failure))));
         return this;
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.vm.spec.Hypervisor;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BiConsumer;
@@ -19,16 +20,24 @@ final class HostGuests {
 
     private record Seen(String vm, GuestView view) implements News {}
 
-    private record CommandEnded(String vm, VmEvent event) implements News {}
+    private record CommandEnded(String vm, String reason, int code) implements News {}
+
+    /** A signal that a client sent to a VM's main command. */
+    private record Signal(int number, String client, long sentNs) {}
 
     /** Whoever looked on at the command that ended saw that. */
     private record CommandSeenOff(String vm, VmEvent event) implements News {}
+
+    /** A command that exits later than this after a signal probably has another reason. */
+    private static final Duration SIGNAL_RELEVANT = Duration.ofMinutes(1);
 
     private final GuestWork guests;
     private final VmHost host;
     private final ActorRef<HostActor.Command> self;
     private final BiConsumer<String, VmCommand> vms;
     private final Map<String, GuestView> views = new HashMap<>();
+
+    private final Map<String, Signal> signals = new HashMap<>();
 
     /** Ends of commands, until their VMs are started again. */
     private final Map<String, VmEvent> commandEnds = new HashMap<>();
@@ -52,7 +61,7 @@ final class HostGuests {
 
             @Override
             public void commandEnded(String vm, String reason, int code) {
-                self.tell(new CommandEnded(vm, new VmEvent.CommandEnded(reason, code)));
+                self.tell(new CommandEnded(vm, reason, code));
             }
         });
     }
@@ -62,10 +71,9 @@ final class HostGuests {
             views.put(seen.vm(), seen.view());
             vms.accept(seen.vm(), new VmCommand.GuestIs(seen.view()));
         } else if (news instanceof CommandEnded ended) {
-            commandEnds.put(ended.vm(), ended.event());
-            guests.sessions()
-                    .seenOff(ended.vm())
-                    .thenRun(() -> self.tell(new CommandSeenOff(ended.vm(), ended.event())));
+            VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
+            commandEnds.put(ended.vm(), event);
+            guests.sessions().seenOff(ended.vm()).thenRun(() -> self.tell(new CommandSeenOff(ended.vm(), event)));
         } else if (news instanceof CommandSeenOff seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
                 vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
@@ -77,6 +85,20 @@ final class HostGuests {
                 }
             });
         }
+    }
+
+    /** Remembers who sent a signal, in case the command exits because of it. */
+    void noteSignal(GuestRequest request) {
+        if (request instanceof GuestRequest.AtGuest at && at.signalledBy() != null && views.containsKey(at.vm())) {
+            signals.put(at.vm(), new Signal(at.input().signal(), at.signalledBy(), System.nanoTime()));
+        }
+    }
+
+    private String recentSignal(String vm) {
+        Signal signal = signals.remove(vm);
+        return signal == null || System.nanoTime() - signal.sentNs() > SIGNAL_RELEVANT.toNanos()
+                ? ""
+                : " after " + signal.client() + " sent signal " + signal.number();
     }
 
     /** A VM has come into another state. */
@@ -96,6 +118,7 @@ final class HostGuests {
             }
         } else if (view.in(VmState.STARTING)) {
             commandEnds.remove(vm);
+            signals.remove(vm);
             views.remove(vm);
         } else {
             views.remove(vm);
@@ -107,6 +130,7 @@ final class HostGuests {
     void forget(String vm) {
         views.remove(vm);
         commandEnds.remove(vm);
+        signals.remove(vm);
         guests.agents().ends(vm, "VM " + vm + " is gone from this host");
     }
 

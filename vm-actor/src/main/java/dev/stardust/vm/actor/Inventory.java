@@ -176,7 +176,7 @@ public final class Inventory {
         VmRecord now = record.at(here.epoch());
         return switch (record.state()) {
             case STOPPED, ENDED, FAILED -> new Step.TakeUp(now, record.state(), false);
-            case STOPPING -> new Step.TakeUp(now.in(VmState.STOPPED, ""), VmState.STOPPED, false);
+            case STOPPING -> new Step.TakeUp(now.in(VmState.STOPPED, record.reason()), VmState.STOPPED, false);
             // Committed to here, never started: the migration's recovery tells the source that it is gone.
             case INCOMING -> new Step.TakeUp(record, VmState.INCOMING, false);
             case STARTING, RUNNING, OUTGOING, GONE ->

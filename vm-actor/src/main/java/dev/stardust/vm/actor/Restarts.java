@@ -22,12 +22,14 @@ final class Restarts {
      * @param boot names the host's present boot
      */
     static OptionalLong delayMs(Rules rules, VmRecord vm, String boot) {
+        boolean drained = vm.wasStoppedFor(StopCause.Kind.DRAIN);
         boolean starts =
                 switch (rules.restart()) {
                     case NEVER -> false;
                     case ON_FAILURE -> vm.stoppedIn() == null && hasFailed(vm) && !isGivenUp(rules, vm);
-                    case UNLESS_STOPPED -> vm.stoppedIn() == null;
-                    case ALWAYS -> !boot.equals(vm.stoppedIn());
+                    case UNLESS_STOPPED -> vm.stoppedIn() == null || drained;
+                    case ALWAYS ->
+                        drained || (!boot.equals(vm.stoppedIn()) && !vm.wasStoppedFor(StopCause.Kind.UNWANTED));
                 };
         return starts
                 ? OptionalLong.of(Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS << Math.min(vm.restarts(), MOST_DOUBLINGS)))
@@ -37,6 +39,9 @@ final class Restarts {
     /** What a user reads after the reason why it rests; may be empty. */
     static String words(Rules rules, VmRecord vm, String boot) {
         OptionalLong delay = delayMs(rules, vm, boot);
+        if (delay.isPresent() && vm.wasStoppedFor(StopCause.Kind.DRAIN)) {
+            return "a restart follows after 'stardust node ready'";
+        }
         if (delay.isPresent()) {
             return "restart " + (vm.restarts() + 1) + " follows after "
                     + TimeUnit.MILLISECONDS.toSeconds(delay.getAsLong()) + " s";

@@ -14,6 +14,7 @@ import dev.stardust.vm.actor.VmCommand.Revive;
 import dev.stardust.vm.actor.VmCommand.RunAs;
 import dev.stardust.vm.actor.VmCommand.RunsFor;
 import dev.stardust.vm.actor.VmCommand.ShutDownLasts;
+import dev.stardust.vm.actor.VmCommand.ShutDownRefused;
 import dev.stardust.vm.actor.VmCommand.StayDown;
 import dev.stardust.vm.actor.VmCommand.Unrestored;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -23,7 +24,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -144,6 +144,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .onMessage(RunsFor.class, this::onRunsFor)
                 .onMessage(StayDown.class, this::onStayDown)
                 .onMessage(NotShutDown.class, m -> m.life() == life && state.works() ? stayUp() : this)
+                .onMessage(ShutDownRefused.class, m -> state.works() && revival.shutdownRefused() ? stayUp() : this)
                 .onMessage(GuestIs.class, this::onGuestIs)
                 .onMessage(Revive.class, this::onRevive)
                 .build();
@@ -156,20 +157,15 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                                 Math.max(m.patienceS(), record.spec().patienceS())),
                         getContext().getSelf(),
                         new NotShutDown(life));
-        return stayDown();
+        return update(revival.shutdownRequested(record, m.cause()));
     }
 
     private Behavior<VmCommand> stayUp() {
-        if (record.stoppedIn() != null) {
-            record = record.wanted(null, record.restarts());
-            tell();
-            saveThen(() -> {});
-        }
-        return this;
+        return record.stoppedIn() == null ? this : update(revival.keptRunning(record));
     }
 
-    private Behavior<VmCommand> stayDown() {
-        record = VmRevival.stopped(record);
+    private Behavior<VmCommand> update(VmRecord changed) {
+        record = changed;
         tell();
         saveThen(() -> {});
         return this;
@@ -232,11 +228,13 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         }
         if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
             if (state == VmState.STARTING && revival.wasRevived()) {
-                message.reply()
-                        .accept(VmReply.done(record.name())); // One that fails again and again is hard to meet at rest.
-                return stayDown();
+                // One that fails again and again is hard to meet at rest.
+                message.reply().accept(VmReply.done(record.name()));
+                return update(revival.stopped(record, message.cause()));
             }
-            record = VmLifecycle.next(state, message.event()).isPresent() ? VmRevival.stopped(record) : record;
+            if (VmLifecycle.next(state, message.event()).isPresent()) {
+                record = revival.stopped(record, message.cause());
+            }
         }
         boolean staysDown =
                 message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.RemoveRequested;
@@ -263,7 +261,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 || (afterwards == null
                         && (state == VmState.STOPPING || (state == VmState.STARTING && revival.wasRevived())))) {
             afterwards = m;
-            return state == VmState.RUNNING ? apply(m.ending(record.spec()), reply -> {}) : this;
+            return state == VmState.RUNNING ? endForRestart() : this;
         } else {
             m.reply()
                     .accept(VmReply.failed(
@@ -272,6 +270,11 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                             "VM " + record.name() + " is " + state.label() + ": it cannot be changed now"));
         }
         return this;
+    }
+
+    private Behavior<VmCommand> endForRestart() {
+        record = record.because(StopCause.RECONFIGURATION);
+        return apply(afterwards.ending(record.spec()), reply -> {});
     }
 
     /** It is at rest. */
@@ -294,7 +297,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private Behavior<VmCommand> onReseat(Reseat message) {
         record = message.record()
                 .in(message.record().state(), record.reason())
-                .wanted(record.stoppedIn(), record.restarts());
+                .wanted(record.stoppedIn(), record.restarts())
+                .because(record.stopCause());
         tell();
         return this;
     }
@@ -351,7 +355,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     private void endMachine() {
         ending = machine.destroy();
-        pipe(ending, VmEvent.Stopped::new);
+        int now = life;
+        getContext().pipeToSelf(ending, (done, failure) -> new Happened(VmWords.ended(failure), now));
     }
 
     private Behavior<VmCommand> onBooted(Booted booted) {
@@ -401,7 +406,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             return apply(new VmEvent.RemoveRequested(), ignored -> {});
         }
         if (afterwards != null && state == VmState.RUNNING) {
-            return apply(afterwards.ending(record.spec()), ignored -> {});
+            return endForRestart();
         }
         if (afterwards != null && state.rests()) {
             RunAs then = afterwards;
@@ -583,15 +588,6 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         Consumer<VmReply> asked = waiting;
         waiting = ignored -> {};
         return asked;
-    }
-
-    private void pipe(CompletionStage<Void> stage, Supplier<VmEvent> done) {
-        int now = life;
-        getContext()
-                .pipeToSelf(
-                        stage,
-                        (ok, failure) -> new Happened(
-                                failure == null ? done.get() : new VmEvent.MachineFailed(Causes.text(failure)), now));
     }
 
     private void tell() {

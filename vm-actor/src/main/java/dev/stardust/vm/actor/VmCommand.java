@@ -8,7 +8,11 @@ import java.util.function.Consumer;
 /** What a {@link VmActor} can be told, by its host and by itself. */
 sealed interface VmCommand {
     /** A user's wish, or a migration's step, as an event of the life cycle. */
-    record Apply(VmEvent event, Consumer<VmReply> reply) implements VmCommand {}
+    record Apply(VmEvent event, StopCause cause, Consumer<VmReply> reply) implements VmCommand {
+        Apply(VmEvent event, Consumer<VmReply> reply) {
+            this(event, StopCause.UNNAMED, reply);
+        }
+    }
 
     /** Its worker told of its machine. */
     record MachineTold(MachineStatus.Phase phase, String reason) implements VmCommand {}
@@ -23,7 +27,10 @@ sealed interface VmCommand {
     }
 
     /** Its guest was asked to shut down, within so long: it is to stay so. */
-    record StayDown(int patienceS) implements VmCommand {}
+    record StayDown(int patienceS, StopCause cause) implements VmCommand {}
+
+    /** The request behind a {@link StayDown} did not reach the guest. */
+    record ShutDownRefused() implements VmCommand {}
 
     /** By now a guest that was asked to shut down in that life would have. */
     record NotShutDown(int life) implements VmCommand {}

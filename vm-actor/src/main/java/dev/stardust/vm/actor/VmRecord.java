@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
  * @param exitCode what the command returned that the VM was there for, null while that is not known
  * @param stoppedIn the boot of its host during which somebody asked for its end; null if nobody has since its start
  * @param restarts how often in a row it was started by its rules
+ * @param stopCause who or what stopped it since its last start; null if nothing did, or in a record of an older version
  */
 public record VmRecord(
         String name,
@@ -27,7 +28,8 @@ public record VmRecord(
         Arrival arrival,
         Integer exitCode,
         String stoppedIn,
-        int restarts) {
+        int restarts,
+        StopCause stopCause) {
     static final String KIND = "stardust-vm";
     static final int VERSION = 1;
 
@@ -38,6 +40,21 @@ public record VmRecord(
      * @param bootId the machine's boot during which it came
      */
     public record Arrival(String attempt, String bootId) {}
+
+    /** A record without the cause of a stop. */
+    public VmRecord(
+            String name,
+            ResolvedSpec spec,
+            long epoch,
+            VmState state,
+            String reason,
+            String startedAttempt,
+            Arrival arrival,
+            Integer exitCode,
+            String stoppedIn,
+            int restarts) {
+        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, null);
+    }
 
     /** One that nobody has stopped or restarted. */
     public VmRecord(
@@ -65,35 +82,68 @@ public record VmRecord(
     /** In another state. */
     public VmRecord in(VmState newState, String newReason) {
         return new VmRecord(
-                name, spec, epoch, newState, newReason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
+                name,
+                spec,
+                epoch,
+                newState,
+                newReason,
+                startedAttempt,
+                arrival,
+                exitCode,
+                stoppedIn,
+                restarts,
+                stopCause);
     }
 
     /** Made of something else. */
     VmRecord madeOf(ResolvedSpec newSpec) {
         return new VmRecord(
-                name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
+                name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, stopCause);
     }
 
     /** With what its command returned, or null. */
     public VmRecord withExitCode(Integer code) {
-        return new VmRecord(name, spec, epoch, state, reason, startedAttempt, arrival, code, stoppedIn, restarts);
+        return new VmRecord(
+                name, spec, epoch, state, reason, startedAttempt, arrival, code, stoppedIn, restarts, stopCause);
     }
 
     /** Stopped by somebody during that boot, or null, after so many restarts. */
     VmRecord wanted(String newStoppedIn, int newRestarts) {
         return new VmRecord(
-                name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, newStoppedIn, newRestarts);
+                name,
+                spec,
+                epoch,
+                state,
+                reason,
+                startedAttempt,
+                arrival,
+                exitCode,
+                newStoppedIn,
+                newRestarts,
+                stopCause);
+    }
+
+    /** With another cause of its stop, or null for none. */
+    VmRecord because(StopCause cause) {
+        return new VmRecord(
+                name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, cause);
+    }
+
+    /** Whether its stop has a cause of this kind. */
+    public boolean wasStoppedFor(StopCause.Kind kind) {
+        return stopCause != null && stopCause.kind() == kind;
     }
 
     /** At another epoch. */
     public VmRecord at(long newEpoch) {
         return new VmRecord(
-                name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts);
+                name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, stopCause);
     }
 
     /** Running here for a migration. */
     public VmRecord startedFor(String attempt, long newEpoch) {
-        return new VmRecord(name, spec, newEpoch, VmState.RUNNING, "", attempt, arrival, exitCode, stoppedIn, restarts);
+        return new VmRecord(
+                name, spec, newEpoch, VmState.RUNNING, "", attempt, arrival, exitCode, stoppedIn, restarts, stopCause);
     }
 
     /**

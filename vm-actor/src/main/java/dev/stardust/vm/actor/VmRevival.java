@@ -4,6 +4,8 @@ import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.OptionalLong;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** What brings a VM back that has ended: its rules, or its guest's own wish to boot again. Of {@link VmActor}, on its thread. */
 final class VmRevival {
@@ -15,6 +17,9 @@ final class VmRevival {
     private boolean answered;
 
     private boolean reboots;
+
+    /** Requests to shut down that the guest has not refused since it started. */
+    private int shutdownRequests;
 
     /** Whether this life was begun by nobody. */
     private boolean revived;
@@ -38,19 +43,39 @@ final class VmRevival {
         return revived;
     }
 
-    /** The VM after somebody has asked for its end. */
-    static VmRecord stopped(VmRecord vm) {
-        return vm.wanted(BOOT, vm.restarts());
+    /** The VM after a request to stop it. A VM that had already stopped for good keeps the cause of that. */
+    VmRecord stopped(VmRecord vm, StopCause cause) {
+        boolean wasDown = vm.state().rests() && delayMs(vm).isEmpty();
+        boolean replaces = cause.outlasts(vm.stopCause()) && (!wasDown || cause.kind() == StopCause.Kind.UNWANTED);
+        return (replaces ? vm.because(cause) : vm).wanted(BOOT, vm.restarts());
+    }
+
+    /** The VM after its guest was asked to shut down. */
+    VmRecord shutdownRequested(VmRecord vm, StopCause cause) {
+        shutdownRequests++;
+        return stopped(vm, cause);
+    }
+
+    /** Withdraws a shutdown request that failed; true if no other one is pending. */
+    boolean shutdownRefused() {
+        return --shutdownRequests == 0;
+    }
+
+    /** The VM as if nobody had asked to stop it. */
+    VmRecord keptRunning(VmRecord vm) {
+        shutdownRequests = 0;
+        return vm.wanted(null, vm.restarts()).because(null);
     }
 
     /** The VM as it begins another life. */
     VmRecord begins(VmRecord vm, boolean byItself) {
-        int restarts = !byItself ? 0 : reboots ? vm.restarts() : vm.restarts() + 1;
+        boolean counts = !reboots && !vm.wasStoppedFor(StopCause.Kind.DRAIN);
+        int restarts = !byItself ? 0 : vm.restarts() + (counts ? 1 : 0);
         revived = byItself;
         answered = false;
         reboots = false;
         beganMs = System.currentTimeMillis();
-        return vm.wanted(null, restarts);
+        return keptRunning(vm).wanted(null, restarts);
     }
 
     /** The VM as its life is over. */
@@ -73,8 +98,15 @@ final class VmRevival {
         if (reboots(vm)) {
             return "its guest reboots";
         }
-        String follows = Restarts.words(care.rules(vm), vm, BOOT);
-        return vm.reason().isEmpty() || follows.isEmpty() ? vm.reason() + follows : vm.reason() + "; " + follows;
+        return joined(cause(vm), vm.reason(), Restarts.words(care.rules(vm), vm, BOOT));
+    }
+
+    private static String cause(VmRecord vm) {
+        return vm.stopCause() == null ? "" : vm.stopCause().text();
+    }
+
+    private static String joined(String... parts) {
+        return Stream.of(parts).filter(part -> !part.isEmpty()).collect(Collectors.joining("; "));
     }
 
     /** Whether a guest that fails its health check is ended. */
@@ -87,7 +119,9 @@ final class VmRevival {
         return new VmView(
                 record.name(),
                 state.label(),
-                state.rests() ? reason(record) : record.reason(),
+                state.rests()
+                        ? reason(record)
+                        : joined(state == VmState.STOPPING ? cause(record) : "", record.reason()),
                 record.epoch(),
                 sinceMs,
                 machine == null ? "" : machine.workerId(),

@@ -16,7 +16,7 @@ final class VmWords {
             case "StopRequested", "StartRequested", "RemoveRequested" ->
                 "VM " + record.name() + " is " + state.label() + ": it cannot be "
                         + switch (what) {
-                            case "StopRequested" -> "stopped now";
+                            case "StopRequested" -> "stopped now; try again when 'stardust ps' shows it as running";
                             case "StartRequested" -> "started now";
                             default -> "removed now; stop it first";
                         };
@@ -45,10 +45,14 @@ final class VmWords {
                     ? remark.get()
                     : record.reason(); // What it waits for, here or on its way.
         }
-        // The end of a command is told also once its guest is stopped.
-        return state == VmState.STOPPED && record.exitCode() != null && !(event instanceof VmEvent.StopRequested)
-                ? record.reason()
-                : "";
+        // A stop does not hide how the command or the guest had ended before.
+        boolean stops = state == VmState.STOPPING || state == VmState.STOPPED;
+        return stops && (record.exitCode() != null || record.state().rests()) ? record.reason() : "";
+    }
+
+    /** The event for the result of destroying a machine; {@code failure} is null on success. */
+    static VmEvent ended(Throwable failure) {
+        return failure == null ? new VmEvent.Stopped() : new VmEvent.MachineFailed(Causes.text(failure));
     }
 
     /** What a start that failed so means for its VM. */

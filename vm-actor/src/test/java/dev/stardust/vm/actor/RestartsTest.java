@@ -35,6 +35,17 @@ class RestartsTest {
     }
 
     @Test
+    void aDrainDoesNotCountAsAStopByTheUser() {
+        VmRecord drained = DONE.wanted(BOOT, 0).because(StopCause.drainOf("a"));
+        assertEquals(List.of(Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS), startedBy(drained));
+    }
+
+    @Test
+    void aVmThatItsDeploymentDroppedStaysStoppedAfterAReboot() {
+        assertEquals(List.of(), startedBy(DONE.wanted("an earlier boot", 0).because(StopCause.droppedFrom("shop"))));
+    }
+
+    @Test
     void theWaitDoublesUpToAMinute() {
         assertEquals(
                 List.of(1L, 2L, 32L, 60L, 60L),

@@ -12,6 +12,7 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
@@ -231,6 +232,42 @@ class VmActorTest {
         vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.RUNNING, ""));
         assertEquals(
                 "", parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
+    }
+
+    @Test
+    void aRefusedShutdownLeavesTheVmWantedUnlessAnotherWasAccepted() {
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""));
+        vm.tell(new VmCommand.StayDown(0, StopCause.requestedBy("ann")));
+        assertFalse(nextView(parent).toRun());
+        vm.tell(new VmCommand.ShutDownRefused());
+        assertTrue(nextView(parent).toRun());
+
+        vm.tell(new VmCommand.StayDown(0, StopCause.requestedBy("bob")));
+        vm.tell(new VmCommand.StayDown(0, StopCause.requestedBy("eve")));
+        vm.tell(new VmCommand.ShutDownRefused());
+        vm.tell(new VmCommand.Apply(new VmEvent.GuestEnded("guest powered off"), reply -> {}));
+        parent.receiveSeveralMessages(2);
+        assertEquals("requested by bob; guest powered off", nextView(parent).reason());
+    }
+
+    @Test
+    void aStopDoesNotHideWhyAVmWasDownAlready() {
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.FAILED, "its worker died"));
+        vm.tell(new VmCommand.Apply(new VmEvent.StopRequested(), StopCause.requestedBy("ann"), reply -> {}));
+        assertEquals("its worker died", nextView(parent).reason());
+    }
+
+    private ActorRef<VmCommand> resumed(TestProbe<HostActor.Command> parent, VmRecord record) {
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, record.state(), null));
+        nextView(parent);
+        return vm;
+    }
+
+    private static VmView nextView(TestProbe<HostActor.Command> parent) {
+        return parent.expectMessageClass(HostActor.VmChanged.class, Duration.ofSeconds(LIMIT_S))
+                .view();
     }
 
     @Test

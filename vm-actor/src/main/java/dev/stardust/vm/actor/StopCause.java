@@ -1,0 +1,47 @@
+package dev.stardust.vm.actor;
+
+/**
+ * Who or what stopped a VM. Internal: not part of the supported API.
+ *
+ * @param kind decides whether the VM's restart policy starts it again
+ * @param text what {@code ps}, {@code explain} and {@code events} show
+ */
+public record StopCause(Kind kind, String text) {
+    /** For a request that names no cause, such as one from a node of an older version. */
+    static final StopCause UNNAMED = new StopCause(Kind.REQUEST, "requested through the API");
+
+    /** A stop that is the first half of a restart. */
+    public static final StopCause RECONFIGURATION =
+            new StopCause(Kind.RESTART, "it restarts for a deployment, restore or reset");
+
+    /** Ordered by how long the stop lasts. A later stop replaces the cause only if it lasts longer. */
+    public enum Kind {
+        /** The VM starts again at once. */
+        RESTART,
+        /** With {@code always} or {@code unless-stopped} the VM starts again when the drain ends. */
+        DRAIN,
+        /** With {@code always} the VM starts again after its host has rebooted. */
+        REQUEST,
+        /** The cluster no longer wants the VM here, so no restart policy applies. */
+        UNWANTED
+    }
+
+    /** A stop that a client requested; {@code client} is empty for a caller in the same process. */
+    public static StopCause requestedBy(String client) {
+        return client.isEmpty() ? UNNAMED : new StopCause(Kind.REQUEST, "requested by " + client);
+    }
+
+    /** A stop because the VM still ran when the drain of its host reached the deadline. */
+    public static StopCause drainOf(String host) {
+        return new StopCause(Kind.DRAIN, "the drain of host " + host + " reached its deadline");
+    }
+
+    /** A stop because a deployment was scaled down or pruned. */
+    public static StopCause droppedFrom(String deployment) {
+        return new StopCause(Kind.UNWANTED, "deployment " + deployment + " no longer includes it");
+    }
+
+    boolean outlasts(StopCause other) {
+        return other == null || kind.compareTo(other.kind) > 0;
+    }
+}
