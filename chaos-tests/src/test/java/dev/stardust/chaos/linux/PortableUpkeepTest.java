@@ -90,10 +90,12 @@ class PortableUpkeepTest {
 
     @Test
     void whatWasFlushedToAReplicatedVolumeAndWhatASnapshotHasOutliveTheHost() throws Exception {
+        operator.out("volume create rows --size 64MiB --host node-3 --durability replicated");
+        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +pending\n.*"));
         operator.with(
                         "deploy",
                         "name: data\nvms:\n- {" + VM + "name: db, restart: always, command: [sh, -c, '" + COUNTS + "'],"
-                                + " volumes: [{name: rows, path: /data, size: 64MiB, durability: replicated}]}\n"
+                                + " volumes: [{name: rows, path: /data}]}\n"
                                 + "- {" + VM
                                 + "name: pet, restart: always, restartFrom: snapshot, snapshots: {every: 1h},"
                                 + " command: [sh, -c, 'echo born >>/data/lives; sync; exec sleep 1000'], volumes: [{name: own, path: /data, size: 64MiB}]}")
@@ -119,6 +121,7 @@ class PortableUpkeepTest {
         assertTrue(first == told + 1 || first == told + 2, () -> "after " + told + " came " + first);
         assertEquals("0\n", operator.shell("db", "awk '$1 != NR {wrong++} END {print wrong + 0}' /data/n"));
         assertEquals("kept\n", operator.shell("pet", "head -1 /data/lives"));
+        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +degraded\n.*"));
         assertTrue(operator.out("explain pet").contains("from snapshot pet-1, which loses up to"));
 
         nodes.start(doomed);

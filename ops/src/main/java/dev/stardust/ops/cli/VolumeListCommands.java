@@ -72,8 +72,15 @@ final class VolumeListCommands {
                 description = "without --store: where (default: the node's host)")
         private String host;
 
+        @Option(
+                names = "--durability",
+                paramLabel = "local|replicated",
+                description = "Keep flushed writes on one host or on two (default: local). Not with --store.")
+        private String durability;
+
         @Override
         JsonNode here(LocalStore local) throws IOException {
+            StoreOrClusterAction.requireCluster(durability != null, "--durability");
             if ((sizeBytes == null) == (image == null)) {
                 throw new CliException(CliException.USAGE, "of a store: give either --size or --image");
             }
@@ -90,8 +97,14 @@ final class VolumeListCommands {
             if (image != null) {
                 throw new CliException(CliException.USAGE, "--image is for a store: name it by --store");
             }
-            Volumes.Create volume = new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host);
-            return client.tree(Volumes.CREATE, volume, "");
+            Volumes.Create volume = new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host, durability);
+            JsonNode created = client.tree(Volumes.CREATE, volume, "");
+            if (durability != null && !created.has("durability")) {
+                client.ask(Volumes.REMOVE, null, name);
+                throw new CliException(CliException.REFUSED, "cannot create volume " + name + ": the node at " + client.address()
+                        + " is too old for --durability. Upgrade the node, or omit the option");
+            }
+            return created;
         }
 
         @Override
@@ -149,7 +162,7 @@ final class VolumeListCommands {
         }
 
         private static void showCluster(PrintWriter out, JsonNode volumes) {
-            TextTable table = new TextTable("NAME", "HOST", "SIZE", "VMS");
+            TextTable table = new TextTable("NAME", "HOST", "SIZE", "VMS", "DURABILITY", "COPIES");
             for (JsonNode v : volumes) {
                 StringJoiner vms = new StringJoiner(", ").setEmptyValue("-");
                 v.path("vms").forEach(vm -> vms.add(vm.asText()));
@@ -157,7 +170,7 @@ final class VolumeListCommands {
                         v.path("name").asText(),
                         v.path("host").asText(),
                         Units.bytes(v.path("sizeBytes").asLong()),
-                        vms.toString());
+                        vms.toString(), v.path("durability").asText("-"), v.at("/copies/state").asText("-"));
             }
             table.print(out);
         }

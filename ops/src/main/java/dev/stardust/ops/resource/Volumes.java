@@ -49,16 +49,37 @@ public final class Volumes {
      * A volume.
      *
      * @param vms names of the VMs that have it
+     * @param durability {@code local} or {@code replicated}; missing from an older node
+     * @param copies missing from an older node
      */
-    public record Volume(String name, String host, long sizeBytes, List<String> vms) {}
+    public record Volume(String name, String host, long sizeBytes, List<String> vms, String durability, CopyState copies) {
+        /** A volume as an older node describes it. */
+        public Volume(String name, String host, long sizeBytes, List<String> vms) {
+            this(name, host, sizeBytes, vms, null, null);
+        }
+    }
+
+    /**
+     * The state of a volume's copies.
+     *
+     * @param state of a local volume {@code single} or {@code unavailable}; of a replicated volume {@code pending}, {@code
+     *     healthy}, {@code syncing} or {@code degraded}
+     */
+    public record CopyState(String state, String reason) {}
 
     /**
      * A volume to be made.
      *
      * @param size as people write it, for example 2GiB; missing for the usual one
      * @param host name or id of the host that is to have it; missing for the one that is asked
+     * @param durability {@code local}, the default, or {@code replicated} for every VM that writes to the volume
      */
-    public record Create(@Needed String name, String size, String host) {}
+    public record Create(@Needed String name, String size, String host, String durability) {
+        /** A local volume. */
+        public Create(String name, String size, String host) {
+            this(name, size, host, null);
+        }
+    }
 
     /**
      * What was in a volume at one moment.

@@ -241,11 +241,11 @@ final class VolumeContentRoutes {
                         }));
     }
 
-    private static Change<Volume> put(Picture picture, String name, VolumeEntry volume) {
+    private Change<Volume> put(Picture picture, String name, VolumeEntry volume) {
         return new Change<>(
                 List.of(picture.unchanged(Kind.VOLUMES, name)),
                 List.of(Kind.VOLUMES.put(name, volume)),
-                VolumeRoutes.describe(picture, name, volume));
+                VolumeRoutes.describe(node.get(), picture, name, volume));
     }
 
     private CompletionStage<Volume> importFile(String name, Volumes.FromFile request, Job job) {

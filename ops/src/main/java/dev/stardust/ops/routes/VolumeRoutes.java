@@ -1,5 +1,8 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.cluster.ring.RingSnapshot;
+import java.util.Optional;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -37,34 +40,47 @@ final class VolumeRoutes {
 
     private CompletionStage<Volume[]> list() {
         return node.get().catalog().shown().thenApply(picture -> picture.volumes().entrySet().stream()
-                .map(volume -> describe(picture, volume.getKey(), volume.getValue()))
+                .map(volume -> describe(node.get(), picture, volume.getKey(), volume.getValue()))
                 .toArray(Volume[]::new));
     }
 
     private CompletionStage<Volume> get(String name) {
-        return node.get().catalog().shown().thenApply(picture -> describe(picture, name, find(picture, name)));
+        return node.get().catalog().shown().thenApply(picture -> describe(node.get(), picture, name, find(picture, name)));
     }
 
-    static Volume describe(Picture picture, String name, VolumeEntry volume) {
+    static Volume describe(Member member, Picture picture, String name, VolumeEntry volume) {
+        Optional<RingSnapshot> ring = member.registry().now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
+        VolumeCopies copies = new VolumeCopies(picture, ring, name, volume);
         return new Volume(
-                name, picture.hostName(volume.host()), volume.sizeMib() * BYTES_PER_MIB, picture.usersOf(name));
+                name, picture.hostName(volume.host()), volume.sizeMib() * BYTES_PER_MIB, picture.usersOf(name), copies.durability(), copies.state());
     }
 
     private CompletionStage<Volume> create(Volumes.Create request) {
         String name = request.name();
         requireRight(VolumeMount.wrongName(name));
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : sizeMib(request.size());
+        boolean replicated = isReplicated(request.durability());
         Member member = node.get();
         return member.catalog().change("making volume " + name, picture -> {
             requireNew(picture, name);
             String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
             requireTakesVolumes(picture, host);
-            VolumeEntry volume = new VolumeEntry(host, sizeMib);
+            if (replicated) {
+                picture.requireLevel(HostEntry.IDENTITY_LEVEL); // An older node drops the field when it rewrites the entry.
+            }
+            VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null);
             return new Change<>(
                     List.of(picture.unchanged(Kind.VOLUMES, name)),
                     List.of(Kind.VOLUMES.put(name, volume)),
-                    describe(picture, name, volume));
+                    describe(member, picture, name, volume));
         });
+    }
+
+    private static boolean isReplicated(String durability) {
+        if (durability != null && !List.of(VolumeCopies.LOCAL, VolumeCopies.REPLICATED).contains(durability)) {
+            throw new ClusterException(ErrorCode.USAGE, "durability must be local or replicated, not '" + Names.printable(durability) + "'");
+        }
+        return VolumeCopies.REPLICATED.equals(durability);
     }
 
     static void requireTakesVolumes(Picture picture, String host) {

@@ -88,8 +88,17 @@ final class VolumePlan {
     private VmEntry sized(VmEntry vm) {
         List<VolumeMount> sized = vm.spec().extras().volumes().stream()
                 .map(volume -> volume.sized(sizeMib(volume.name())))
+                .map(this::withDurability)
                 .toList();
         return vm.with(vm.spec().withVolumes(sized));
+    }
+
+    /** A volume that was created as replicated stays so, whatever the VM that writes to it asks for. */
+    private VolumeMount withDurability(VolumeMount mount) {
+        VolumeEntry volume = there.get(mount.name());
+        return volume == null || volume.replicated() == null || mount.readOnly()
+                ? mount
+                : new VolumeMount(mount.name(), mount.path(), false, mount.sizeMib(), mount.content(), mount.was(), true);
     }
 
     private int sizeMib(String volume) {

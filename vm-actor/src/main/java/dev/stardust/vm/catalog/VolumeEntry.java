@@ -17,8 +17,14 @@ import java.util.stream.Stream;
  * @param sizeMib its size in MiB
  * @param origin the manifest of what it began with, or null for nothing
  * @param unfilled true until its host has that; else null
+ * @param replicated true if it was created as replicated, which applies to every VM that writes to it; else null
  */
-public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled) {
+public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated) {
+    /** A volume whose durability is left to its VMs. */
+    public VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled) {
+        this(host, sizeMib, origin, unfilled, null);
+    }
+
     /** One that VMs may have. */
     public VolumeEntry(String host, int sizeMib, String origin) {
         this(host, sizeMib, origin, null);
@@ -31,12 +37,17 @@ public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfil
 
     /** The same of another size. */
     public VolumeEntry sized(int mib) {
-        return new VolumeEntry(host, mib, origin, unfilled);
+        return new VolumeEntry(host, mib, origin, unfilled, replicated);
     }
 
     /** The same, whose host has its content or not. */
     public VolumeEntry filled(boolean filled) {
-        return new VolumeEntry(host, sizeMib, origin, filled ? null : true);
+        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated);
+    }
+
+    /** The same volume on another host. */
+    public VolumeEntry movedTo(String other) {
+        return new VolumeEntry(other, sizeMib, origin, null, replicated);
     }
 
     /** A transaction that gives a VM another host, with its volumes; any other as it is. */
@@ -56,7 +67,7 @@ public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfil
                 .orElse(List.of())) {
             read(state, Kind.VOLUMES, mount.name())
                     .ifPresent(volume -> then.add(
-                            Kind.VOLUMES.put(mount.name(), new VolumeEntry(host, volume.sizeMib, volume.origin))));
+                            Kind.VOLUMES.put(mount.name(), volume.movedTo(host))));
         }
         return new Txn(txn.requestId(), txn.when(), then, txn.otherwise());
     }
