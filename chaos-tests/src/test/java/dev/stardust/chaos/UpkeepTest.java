@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import java.time.Instant;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -266,8 +267,15 @@ class UpkeepTest {
                 "it has nothing of it",
                 Operator.LIMIT_MS,
                 () -> Files.notExists(inTheWay) && Files.notExists(target.vmFolder("kept")));
+        Instant before = Instant.now();
+        int earlier = operator.out("logs kept").length();
         operator.out("migrate kept --to node-2");
         works("kept", "node-2");
+        operator.out("stop kept");
+        String all = operator.out("logs kept");
+        String recent = operator.out("logs kept --since " + before);
+        assertTrue(all.endsWith(recent) && recent.length() < all.length(), "the times of the log have moved too");
+        assertTrue(recent.length() >= all.length() - earlier, recent);
         operator.out("deployment rm --force kept");
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.platform;
 
+import java.util.function.LongSupplier;
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -34,6 +35,12 @@ public final class SerialLog implements ConsoleBackend {
     private final Path path;
     private final int limit;
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(4096);
+    private final LongSupplier clockMs;
+
+    /** Null if the log is a device. */
+    private final SerialLogTimes times;
+
+    private long markedMs;
     private FileChannel file;
     private long size;
     private boolean failing;
@@ -48,6 +55,11 @@ public final class SerialLog implements ConsoleBackend {
     }
 
     SerialLog(Path path, int limit) {
+        this(path, limit, System::currentTimeMillis);
+    }
+
+    SerialLog(Path path, int limit, LongSupplier clockMs) {
+        this.clockMs = clockMs;
         this.path = path;
         this.limit = limit;
         try {
@@ -55,6 +67,7 @@ public final class SerialLog implements ConsoleBackend {
         } catch (IOException e) {
             throw new UncheckedIOException("cannot open the serial log " + path + ": " + e.getMessage(), e);
         }
+        times = Files.isRegularFile(path) ? new SerialLogTimes(path) : null;
     }
 
     @Override
@@ -88,6 +101,7 @@ public final class SerialLog implements ConsoleBackend {
             return;
         }
         buffer.flip();
+        markTime();
         try {
             while (buffer.hasRemaining()) {
                 file.write(buffer);
@@ -108,6 +122,18 @@ public final class SerialLog implements ConsoleBackend {
         }
     }
 
+    private void markTime() {
+        long nowMs = clockMs.getAsLong();
+        if (times != null && Math.abs(nowMs - markedMs) >= SerialLogTimes.RESOLUTION_MS) {
+            markedMs = nowMs;
+            try {
+                times.mark(nowMs, file.size());
+            } catch (IOException e) {
+                LOG.debug("cannot record the time of serial output", e); // The output itself may still fit.
+            }
+        }
+    }
+
     private void open() throws IOException {
         file = FileChannel.open(path, APPEND);
         size = file.size();
@@ -123,6 +149,7 @@ public final class SerialLog implements ConsoleBackend {
         }
         tail.flip();
         skipPartialLine(tail);
+        long dropped = size - keep + tail.position();
         try (FileChannel out = FileChannel.open(
                 rest, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
             while (tail.hasRemaining()) {
@@ -133,6 +160,9 @@ public final class SerialLog implements ConsoleBackend {
         FileChannel old = file;
         open();
         old.close();
+        if (times != null) {
+            times.dropFirst(dropped);
+        }
     }
 
     private static void skipPartialLine(ByteBuffer tail) {

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.stream.FrameHandler;
@@ -32,6 +33,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final LocalMachine machine;
     private final PageApplier applier;
     private final TargetLog log;
+    private final TargetLog logTimes;
     private final MachineDisk[] volumes;
     private final List<Sync> files = new ArrayList<>();
     private final ThreadPoolExecutor syncer;
@@ -60,6 +62,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         try {
             log = resources.add(new TargetLog(Path.of(vm.spec().serialLog())));
             files.add(log::sync);
+            logTimes = resources.add(new TargetLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
             PageRange memory = PageRange.of(machine.memoryToFill());
             BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
@@ -91,7 +94,9 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             switch (kind) {
                 case StreamKind.PAGES ->
                     pages(buffer, offset + StreamKind.KIND_LENGTH, length - StreamKind.KIND_LENGTH);
-                case StreamKind.LOG -> log(buffer, offset, length);
+                case StreamKind.LOG -> append(log, buffer, offset, length);
+                case StreamKind.LOG_TIMES -> append(logTimes, buffer, offset, length);
+                case StreamKind.LOG_TIMES_RESET -> logTimes.reset();
                 case StreamKind.LOG_RESET -> log.reset();
                 case StreamKind.HAND_OVER -> handedOver = true;
                 case StreamKind.AS_LEFT -> beginAsLeft();
@@ -128,7 +133,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         }
     }
 
-    private void log(DirectBuffer buffer, int offset, int length) throws IOException {
+    private static void append(TargetLog log, DirectBuffer buffer, int offset, int length) throws IOException {
         int bytes = length - StreamKind.LOG_HEADER_LENGTH;
         if (bytes < 0) {
             throw new PageFrameException("a piece of the serial log of " + length + " bytes");

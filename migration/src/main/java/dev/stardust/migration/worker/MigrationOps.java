@@ -80,6 +80,9 @@ public final class MigrationOps {
     /** A field that the target's node adds to a session: its worker may run the guest as soon as it has it. */
     public static final String TAKES_OVER = "takesOver";
 
+    /** A field of a session: the target's worker accepts the times of the serial log. */
+    static final String LOG_TIMES = "logTimes";
+
     /** Does nothing, and is unknown to workers that would send a sealed stream in plain text. */
     public static final String SEALS = "migration.seals";
 

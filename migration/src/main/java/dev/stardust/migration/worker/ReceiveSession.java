@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -120,7 +121,8 @@ final class ReceiveSession {
                     .add(transports.lease(Path.of(asked.aeronFolder()), asked.endpoint()))
                     .transport();
             receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
-            opened.complete(new MigrationOps.Opened(Json.write(receiver.session())));
+            ObjectNode session = (ObjectNode) Json.tree(receiver.session());
+            opened.complete(new MigrationOps.Opened(session.put(MigrationOps.LOG_TIMES, true).toString()));
             receive(guest);
             if (guest.isHandedOver()) {
                 holdFlushes(vm, true);

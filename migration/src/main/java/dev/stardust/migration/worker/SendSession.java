@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
@@ -64,6 +65,10 @@ final class SendSession {
     private PageEncoder encoder;
     private SourceDisks disks;
     private SourceLog log;
+
+    /** Null if the target is too old to accept them. */
+    private SourceLog logTimes;
+
     private boolean handedOver;
 
     /** Pages that the target does not have, as far as is known. */
@@ -236,6 +241,9 @@ final class SendSession {
         encoder = resources.add(
                 new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
+        if (Json.read(session, JsonNode.class).path(MigrationOps.LOG_TIMES).asBoolean()) {
+            logTimes = resources.add(new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
+        }
         pending = new DirtyBitmap(memory.pages());
         resources.add(machine::stopDirtyLog);
         machine.startDirtyLog();
@@ -302,6 +310,9 @@ final class SendSession {
             disks.send(encoder);
         }
         log.sendNew(out);
+        if (logTimes != null) {
+            logTimes.sendNew(out.logTimes());
+        }
     }
 
     private RoundStats stats(int number, RoundCounts counts, long bytesBefore, long beganNs, long dirty) {

@@ -20,6 +20,12 @@ final class StreamKind {
     /** The target's memory begins as the copy that the VM has left there; before all pages. */
     static final byte AS_LEFT = 4;
 
+    /** Like {@link #LOG}, for the file with the log's times. */
+    static final byte LOG_TIMES = 5;
+
+    /** Like {@link #LOG_RESET}, for the file with the log's times. */
+    static final byte LOG_TIMES_RESET = 6;
+
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;
 
@@ -31,7 +37,7 @@ final class StreamKind {
     /** Writes what comes before a frame's content and returns its length. */
     static int putHeader(MutableDirectBuffer buffer, int at, byte kind, long logOffset) {
         buffer.putByte(at, kind);
-        if (kind != LOG) {
+        if (kind != LOG && kind != LOG_TIMES) {
             return KIND_LENGTH;
         }
         buffer.putLong(at + KIND_LENGTH, logOffset, LITTLE_ENDIAN);

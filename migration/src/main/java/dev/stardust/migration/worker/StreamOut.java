@@ -102,6 +102,24 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
     }
 
+    /** Where the file with the log's times goes. Only for a target that announced {@link MigrationOps#LOG_TIMES}. */
+    LogSink logTimes() {
+        return new LogSink() {
+            @Override
+            public void log(long at, DirectBuffer buffer, int bytes) {
+                kind = StreamKind.LOG_TIMES;
+                logOffset = at;
+                send(StreamKind.LOG_HEADER_LENGTH, buffer, 0, bytes);
+            }
+
+            @Override
+            public void logReset() {
+                kind = StreamKind.LOG_TIMES_RESET;
+                send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
+            }
+        };
+    }
+
     /** Has the target's memory begin as the copy that its session has offered for that. */
     void beginAsLeft() {
         kind = StreamKind.AS_LEFT;

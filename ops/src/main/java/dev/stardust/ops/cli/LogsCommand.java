@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.time.Clock;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
@@ -36,6 +37,12 @@ final class LogsCommand implements Callable<Integer> {
     private int tail;
 
     @Option(
+            names = "--since",
+            paramLabel = "TIME",
+            description = "Show only output since a duration ago (10m, 1h30m), a time (2026-01-02T15:04:05Z) or a Unix timestamp.")
+    private String since;
+
+    @Option(
             names = "--for",
             paramLabel = "SECONDS",
             defaultValue = "0",
@@ -52,7 +59,7 @@ final class LogsCommand implements Callable<Integer> {
     public Integer call() throws InterruptedException {
         ApiClient client = node.client();
         PrintWriter out = spec.commandLine().getOut();
-        long offset = 0;
+        long offset = since == null ? 0 : offsetSince(client);
         long end = forSeconds == 0 ? Long.MAX_VALUE : System.nanoTime() + forSeconds * 1_000_000_000L;
         StringBuilder held = new StringBuilder();
         boolean first = true;
@@ -82,6 +89,11 @@ final class LogsCommand implements Callable<Integer> {
         }
     }
 
+    private long offsetSince(ApiClient client) {
+        long sinceMs = PointInTime.epochMs("--since", since, Clock.systemDefaultZone());
+        return client.askWith("sinceMs=" + sinceMs, Guests.SEEK_LOG, null, vm).next();
+    }
+
     /** What is held, with ends of lines as a text has them: at a serial port each is two characters, which may come apart. */
     private static String taken(StringBuilder held) {
         boolean half = held.charAt(held.length() - 1) == '\r';
@@ -92,6 +104,9 @@ final class LogsCommand implements Callable<Integer> {
     }
 
     private static String lastLines(String text, int lines) {
+        if (lines == 0) {
+            return "";
+        }
         int at = text.length();
         for (int seen = 0; at > 0; at--) {
             if (text.charAt(at - 1) == '\n' && at != text.length() && ++seen == lines) {

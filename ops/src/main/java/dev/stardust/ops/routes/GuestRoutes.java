@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
@@ -74,6 +75,7 @@ final class GuestRoutes {
 
     void addTo(Routes routes) {
         routes.on(Guests.LOG, call -> log(call.word("vm"), call.number("offset")))
+                .on(Guests.SEEK_LOG, call -> seekLog(call.word("vm"), call.number("sinceMs")))
                 .on(Guests.CONSOLE, call -> console(call.word("vm"), call.body()))
                 .on(Guests.BEGIN, call -> begin(call.word("vm"), call.body()))
                 .on(Guests.INPUT, call -> write(call.word("vm"), call.word("session"), input(call.body()), 0))
@@ -90,6 +92,16 @@ final class GuestRoutes {
                 .thenApply(part -> {
                     requireNone(part.error(), ErrorCode.INTERNAL);
                     return new Log(part.data(), part.next(), part.more());
+                });
+    }
+
+    private CompletionStage<Log> seekLog(String vm, long sinceMs) {
+        node.get().catalog().now().requireLevel(HostEntry.IDENTITY_LEVEL); // An older host would ignore the time.
+        return node.get()
+                .<LogPart>askHostOf(vm, TIMEOUT, "reading the log of " + vm, replyTo -> new GuestRequest.ReadLog(vm, 0, sinceMs, replyTo))
+                .thenApply(part -> {
+                    requireNone(part.error(), ErrorCode.REFUSED);
+                    return new Log(NOTHING, part.next(), false);
                 });
     }
 

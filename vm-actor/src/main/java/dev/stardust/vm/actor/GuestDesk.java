@@ -76,7 +76,8 @@ final class GuestDesk {
     }
 
     private void readLog(GuestRequest.ReadLog m) {
-        logs.read(m.vm(), m.offset()).whenComplete((part, failure) -> m.replyTo()
+        var read = m.sinceMs() == null ? logs.read(m.vm(), m.offset()) : logs.seek(m.vm(), m.sinceMs());
+        read.whenComplete((part, failure) -> m.replyTo()
                 .tell(failure == null ? part : LogPart.failed(String.valueOf(failure.getMessage()))));
     }
 

@@ -5,8 +5,17 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /** What users do in and with the guest of a VM: {@link GuestDesk} answers it. */
 public sealed interface GuestRequest extends HostActor.Command, ClusterMessage {
-    /** A part of a VM's serial output. */
-    record ReadLog(String vm, long offset, ActorRef<LogPart> replyTo) implements GuestRequest {}
+    /**
+     * A part of a VM's serial output.
+     *
+     * @param sinceMs if not null, asks only for the offset of the first output since that time
+     */
+    record ReadLog(String vm, long offset, Long sinceMs, ActorRef<LogPart> replyTo) implements GuestRequest {
+        /** Reads from an offset. */
+        public ReadLog(String vm, long offset, ActorRef<LogPart> replyTo) {
+            this(vm, offset, null, replyTo);
+        }
+    }
 
     /**
      * Type at a VM's console, and see what it printed meanwhile.

@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import java.util.OptionalLong;
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -34,6 +36,21 @@ public final class SerialLogs {
     /** At most 64 KiB from {@code offset}; an offset behind the end, as after a rotation, begins anew at the start. */
     public CompletionStage<LogPart> read(String vm, long offset) {
         return CompletableFuture.supplyAsync(() -> part(file(vm), offset), blocking);
+    }
+
+    /** An empty part whose {@link LogPart#next} is the offset of the first output since that time. */
+    CompletionStage<LogPart> seek(String vm, long sinceMs) {
+        return CompletableFuture.supplyAsync(() -> {
+            Path log = file(vm);
+            try {
+                OptionalLong offset = new SerialLogTimes(log).offsetSince(sinceMs, Files.exists(log) ? Files.size(log) : 0);
+                return offset.isPresent()
+                        ? new LogPart(new byte[0], offset.getAsLong(), false, "")
+                        : LogPart.failed("the log of VM " + vm + " has no times, because an older version wrote it. Omit --since, or run 'stardust restart " + vm + "'");
+            } catch (IOException e) {
+                return LogPart.failed("cannot read the times of the log of VM " + vm + ": " + e.getMessage());
+            }
+        }, blocking);
     }
 
     /** The log's file. */
