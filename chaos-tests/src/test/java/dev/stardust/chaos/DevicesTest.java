@@ -185,7 +185,7 @@ class DevicesTest {
     void aVmWithDevicesIsNoBase() throws IOException, InterruptedException {
         cli.run("run", "--name", "rich", "--rng", "--save-base", "warm", "--save-when", "ready")
                 .refused(REFUSED, "more devices than disks");
-        cli.run("rm", "--force", "rich").ok();
+        cli.run("inspect", "rich").refused(3, "rich");
     }
 
     @Test

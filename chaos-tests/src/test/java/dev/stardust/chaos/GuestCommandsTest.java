@@ -175,6 +175,21 @@ class GuestCommandsTest {
         assertEquals("up\ncaught\n", read(output));
     }
 
+    @Test
+    void aShellWithATerminalEndsWithItsPipedInputOrOnSigterm() throws Exception {
+        cli.run("exec", "-it", "web", "sh").ok();
+        Path script = Files.writeString(folder.resolve("script"), "test -t 0 && (exit 7)");
+        assertEquals(7, cli.fed(script, "exec", "-it", "web", "sh").code());
+
+        Path output = folder.resolve("deaf");
+        String deaf = "trap '' TERM; echo up; while :; do sleep 1; done";
+        Process exec = start(List.of("exec", "-it", "web", "sh", "-c", deaf), Path.of("/dev/null"), output);
+        LocalCluster.await("it runs", TIMEOUT_MS, () -> read(output).contains("up"));
+        exec.destroy();
+        assertTrue(exec.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS));
+        assertEquals(143, exec.exitValue());
+    }
+
     private static Process start(List<String> arguments, Path input, Path output) throws Exception {
         // Who runs tests in the background may have interrupts ignored, which processes inherit.
         List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));

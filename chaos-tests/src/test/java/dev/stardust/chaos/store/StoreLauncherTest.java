@@ -43,6 +43,13 @@ final class StoreLauncherTest {
         stardust("image", "gc");
     }
 
+    @Test
+    void helpOfACommandWorksByTheLauncher() {
+        String launcher = Report.home().resolve("stardust").toString();
+        assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "volume", "export")).contains("Usage: stardust volume export"));
+        assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "soak")).contains("stardust soak NAME"));
+    }
+
     private String stardust(String area, String verb, String... rest) {
         List<String> command = new ArrayList<>(List.of(
                 Report.home().resolve("stardust").toString(),

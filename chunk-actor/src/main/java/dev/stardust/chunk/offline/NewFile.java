@@ -18,6 +18,7 @@ public final class NewFile {
         }
         Path partial = target.resolveSibling(target.getFileName() + ".partial");
         Files.deleteIfExists(partial);
+        partial.toFile().deleteOnExit(); // A signal skips the finally block.
         try {
             try (NativeFile file = NativeFile.create(partial)) {
                 filler.fill(file);

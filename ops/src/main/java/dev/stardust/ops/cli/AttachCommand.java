@@ -40,6 +40,9 @@ final class AttachCommand implements Callable<Integer> {
             boolean terminal = known.path("tty").asBoolean() && Terminal.isTerminal(0) && Terminal.isTerminal(1);
             boolean input = known.path("stdin").asBoolean() && !lookOn;
             SessionClient session = new SessionClient(client, vm);
+            if (known.path("tty").asBoolean()) {
+                session.expectTerminal();
+            }
             try (SignalTrap signals = new SignalTrap()) {
                 signals.to(session::signal);
                 return InGuest.code(

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.util.List;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
@@ -122,6 +123,8 @@ final class ClusterCareCommands {
             }
             Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
             Path made = folder.resolve("backup");
+            // On a signal they are deleted in reverse order.
+            List.of(folder, made, folder.resolve("backup.new")).forEach(path -> path.toFile().deleteOnExit());
             try {
                 SealedJson.write(made, Clusters.Backup.KIND, Clusters.Backup.VERSION, backup);
                 TokenFile.replace(whole, Files.readString(made));

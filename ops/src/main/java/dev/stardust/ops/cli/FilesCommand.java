@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.LinkOption;
 import dev.stardust.chunk.format.TreeEntry;
 import dev.stardust.chunk.format.TreeImage;
 import dev.stardust.chunk.manifest.ImportResult;
@@ -10,7 +12,6 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -170,14 +171,10 @@ final class FilesCommand {
                 tree.exportTar(stdout());
                 return;
             }
-            // What exists already is neither written over nor removed.
-            OutputStream file = Files.newOutputStream(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-            try {
-                tree.exportTar(new BufferedOutputStream(file));
-            } catch (IOException | RuntimeException e) {
-                Files.deleteIfExists(target);
-                throw e;
+            if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
+                throw new FileAlreadyExistsException(target.toString(), null, "the file exists: remove it first");
             }
+            OutputFile.write(target, tree::exportTar);
         }
     }
 

@@ -81,6 +81,7 @@ final class GuestFile {
         Guests.Part known = fetched();
         long size = known.size();
         Path beside = parent.resolve(file.getFileName() + "." + id + ".part");
+        beside.toFile().deleteOnExit();
         try {
             try (FileChannel out = FileChannel.open(beside, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
                     ByteProgress bar = ByteProgress.of(file.getFileName().toString())) {

@@ -4,7 +4,6 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Uploads;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -36,8 +35,20 @@ final class ImageSaveCommand implements Callable<Integer> {
         }
         ApiClient client = node.client();
         Images.Archive archive = Jobs.run(client, Images.ARCHIVE, null, image, state -> {}, image);
-        try (OutputStream out = file == null ? CliContext.current().rawOut() : Files.newOutputStream(file);
-                ByteProgress bar = ByteProgress.of(image)) {
+        try {
+            if (file == null) {
+                download(client, archive, CliContext.current().rawOut());
+            } else {
+                OutputFile.write(file, out -> download(client, archive, out));
+            }
+        } finally {
+            client.ask(Uploads.REMOVE, null, archive.upload());
+        }
+        return 0;
+    }
+
+    private void download(ApiClient client, Images.Archive archive, OutputStream out) throws IOException {
+        try (ByteProgress bar = ByteProgress.of(image)) {
             for (long at = 0; at < archive.sizeBytes(); ) {
                 byte[] part = client.askWith("offset=" + at, Uploads.GET, null, archive.upload())
                         .data();
@@ -45,9 +56,6 @@ final class ImageSaveCommand implements Callable<Integer> {
                 at += part.length;
                 bar.to(at, archive.sizeBytes());
             }
-        } finally {
-            client.ask(Uploads.REMOVE, null, archive.upload());
         }
-        return 0;
     }
 }

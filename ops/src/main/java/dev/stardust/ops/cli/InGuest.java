@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.io.InputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;
@@ -57,6 +58,9 @@ final class InGuest {
             Begin begin,
             SessionClient.Watch watch)
             throws IOException {
+        if (terminal) {
+            session.expectTerminal();
+        }
         if (terminal && Terminal.isTerminal(0) && Terminal.isTerminal(1)) {
             return atTerminal(session, order, input, detachable, begin, watch);
         }
@@ -65,15 +69,10 @@ final class InGuest {
             all.put("columns", COLUMNS);
             all.put("rows", ROWS);
         }
-        return byPipes(session, all, input, begin, watch);
-    }
-
-    private static SessionClient.End byPipes(
-            SessionClient session, Map<String, Object> order, boolean input, Begin begin, SessionClient.Watch watch)
-            throws IOException {
-        begin.begin(order);
+        begin.begin(all);
         if (input) {
-            session.readFrom(CliContext.current().in(), null);
+            InputStream in = CliContext.current().in();
+            session.readFrom(terminal ? new PipedTerminalInput(in) : in, null);
         }
         return session.writeTo(out(), CliContext.current().rawErr(), watch);
     }

@@ -29,6 +29,9 @@ public final class Main {
     /** Commands that end with the code of one in a guest. */
     private static final Set<String> WITH_CODES_OF_GUESTS = Set.of("run", "exec", "attach");
 
+    /** Commands that need to know all others. */
+    private static final Set<String> ABOUT_COMMANDS = Set.of("help", "generate-completion");
+
     private Main() {}
 
     /** Runs one command; exits with the code of the design (usage 2, not found 3, conflict 4, timeout 5, refused 6). */
@@ -176,6 +179,7 @@ public final class Main {
         all.put("explain", UpkeepCommands.Explain.class);
         all.put("events", EventsCommand.class);
         all.put("prune", UpkeepCommands.Prune.class);
+        all.put("help", HelpCommand.class);
         all.put("generate-completion", AutoComplete.GenerateCompletion.class);
         return all;
     }
@@ -183,7 +187,7 @@ public final class Main {
     /** Adds the one that the first word names, since all take picocli 100 ms longer; all when it names none. */
     private static void addCommands(CommandLine line, String... args) {
         String first = args.length == 0 ? "" : args[0];
-        if (COMMANDS.containsKey(first) && !first.equals("generate-completion")) {
+        if (COMMANDS.containsKey(first) && !ABOUT_COMMANDS.contains(first)) {
             line.addSubcommand(first, COMMANDS.get(first));
         } else {
             COMMANDS.forEach(line::addSubcommand);

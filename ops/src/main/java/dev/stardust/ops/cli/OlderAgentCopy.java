@@ -35,6 +35,7 @@ final class OlderAgentCopy {
     private void upload(String source, String vm, String path) throws IOException {
         if (source.equals(STREAM)) {
             Path file = Files.createTempFile("stardust-cp", "");
+            file.toFile().deleteOnExit();
             try {
                 Files.copy(CliContext.current().in(), file, StandardCopyOption.REPLACE_EXISTING);
                 new GuestFile(client, vm, path).upload(file);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.util.Set;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -294,8 +295,16 @@ final class RunCommand implements Callable<Integer> {
 
     /** Keeps the VM, which runs, as a base. */
     private void saveBase(ApiClient client) {
-        Images.Saved saved =
-                Jobs.run(client, Images.SAVE_BASE, new Images.Save(saveBase, name, saveWhen), saveBase, state -> {});
+        Images.Saved saved;
+        try {
+            saved = Jobs.run(client, Images.SAVE_BASE, new Images.Save(saveBase, name, saveWhen), saveBase, state -> {});
+        } catch (CliException e) {
+            // A refused command leaves no VM. After another failure the VM stays, since its log may explain it.
+            if (Set.of(CliException.USAGE, CliException.CONFLICT, CliException.REFUSED).contains(e.exitCode())) {
+                client.tree(Vms.REMOVE, null, "force=true", name);
+            }
+            throw e;
+        }
         output.print(
                 spec.commandLine().getOut(),
                 saved,

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import dev.stardust.ops.copy.Pieces;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Input;
@@ -22,10 +24,14 @@ final class SessionClient {
     /** Who is interrupted so often while the guest does not care wants to leave. */
     private static final int PATIENCE = 3;
 
+    /** How long a command at a terminal may take to act on SIGTERM. An interactive shell ignores that signal. */
+    private static final long TERMINAL_GRACE_S = 3;
+
     private final ApiClient client;
     private final String vm;
     private final String id = UUID.randomUUID().toString();
     private volatile boolean started;
+    private volatile boolean atTerminal;
     private volatile boolean over;
     private volatile int left = -1;
     private volatile CliException broken;
@@ -60,6 +66,11 @@ final class SessionClient {
         if (answer.ended()) {
             throw new CliException(CliException.REFUSED, answer.error());
         }
+    }
+
+    /** Notes that the command has a terminal in the guest. */
+    void expectTerminal() {
+        atTerminal = true;
     }
 
     boolean started() {
@@ -165,6 +176,13 @@ final class SessionClient {
             leave(128 + number);
         } else {
             quietly(Input.ofSignal(number));
+            if (atTerminal && number == SignalTrap.TERMINATE) {
+                CompletableFuture.delayedExecutor(TERMINAL_GRACE_S, TimeUnit.SECONDS).execute(() -> {
+                    if (!over) {
+                        leave(128 + number);
+                    }
+                });
+            }
         }
     }
 

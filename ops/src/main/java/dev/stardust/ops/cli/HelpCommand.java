@@ -1,0 +1,36 @@
+package dev.stardust.ops.cli;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Unlike picocli's own help command, this one follows nested commands and short forms. */
+@Command(name = "help", mixinStandardHelpOptions = true, description = "Show the help of a command.")
+final class HelpCommand implements Callable<Integer> {
+    @Parameters(paramLabel = "COMMAND", arity = "0..*", description = "Name the command, for example: volume create.")
+    private List<String> names = List.of();
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public Integer call() {
+        CommandLine command = spec.parent().commandLine();
+        for (String name : ShortForms.spelledOut(names.toArray(String[]::new))) {
+            CommandLine subcommand = command.getSubcommands().get(name);
+            if (subcommand == null) {
+                throw new CliException(
+                        CliException.USAGE,
+                        "there is no command '" + Printable.of(String.join(" ", names)) + "': see "
+                                + command.getCommandSpec().qualifiedName() + " --help");
+            }
+            command = subcommand;
+        }
+        command.usage(spec.commandLine().getOut());
+        return 0;
+    }
+}

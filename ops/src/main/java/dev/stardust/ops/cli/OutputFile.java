@@ -1,0 +1,47 @@
+package dev.stardust.ops.cli;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/** Writes a command's output file so that a failure or an interrupt leaves no incomplete file. */
+final class OutputFile {
+    /** Produces the file's content. */
+    interface Content {
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    private OutputFile() {}
+
+    /** Creates or replaces {@code target}. A device, pipe or link, such as {@code /dev/stdout}, is written directly. */
+    static void write(Path target, Content content) throws IOException {
+        boolean exists = Files.exists(target, LinkOption.NOFOLLOW_LINKS);
+        if (exists && !Files.isRegularFile(target, LinkOption.NOFOLLOW_LINKS)) {
+            fill(target, content);
+            return;
+        }
+        Path partial = target.resolveSibling(target.getFileName() + ".partial");
+        partial.toFile().deleteOnExit();
+        try {
+            Files.deleteIfExists(partial);
+            Files.createFile(partial);
+            if (exists && Files.getFileStore(target).supportsFileAttributeView("posix")) {
+                Files.setPosixFilePermissions(partial, Files.getPosixFilePermissions(target));
+            }
+            fill(partial, content);
+            Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(partial);
+        }
+    }
+
+    private static void fill(Path file, Content content) throws IOException {
+        try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
+            content.writeTo(out);
+        }
+    }
+}
