@@ -46,7 +46,8 @@ final class StoreLauncherTest {
     @Test
     void helpOfACommandWorksByTheLauncher() {
         String launcher = Report.home().resolve("stardust").toString();
-        assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "volume", "export")).contains("Usage: stardust volume export"));
+        assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "volume", "export"))
+                .contains("Usage: stardust volume export"));
         assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "soak")).contains("stardust soak NAME"));
     }
 

@@ -1,6 +1,5 @@
 package dev.stardust.hypervisor.platform;
 
-import java.util.function.LongSupplier;
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -11,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.slf4j.Logger;

@@ -113,7 +113,8 @@ public final class SerialLogTimes {
 
     private void replace(List<Mark> marks) throws IOException {
         Path next = Files.write(
-                file.resolveSibling(file.getFileName() + ".new"), encode(true, marks).array());
+                file.resolveSibling(file.getFileName() + ".new"),
+                encode(true, marks).array());
         Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
 

@@ -16,7 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class SerialLogTimesTest {
     /** Version 1, with marks for offset 0 at 1,000 ms and offset 4 at 2,000 ms. */
-    private static final String GOLDEN = "73746172647573742d74696d6573310a" + "00000000000003e80000000098e07fb3" + "00000000000007d000000004bc6200ce";
+    private static final String GOLDEN = "73746172647573742d74696d6573310a" + "00000000000003e80000000098e07fb3"
+            + "00000000000007d000000004bc6200ce";
 
     private Path file;
     private SerialLogTimes times;
@@ -68,7 +69,8 @@ class SerialLogTimesTest {
         assertEquals(OptionalLong.of(8), times.offsetSince(1_500, 8));
         bytes[14] = '2';
         Files.write(times.file(), bytes);
-        String refusal = assertThrows(IOException.class, () -> times.offsetSince(0, 8)).getMessage();
+        String refusal =
+                assertThrows(IOException.class, () -> times.offsetSince(0, 8)).getMessage();
         assertTrue(refusal.contains("unknown version"), refusal);
     }
 

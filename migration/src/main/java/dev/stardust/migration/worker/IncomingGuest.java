@@ -1,12 +1,12 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.stream.FrameHandler;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.migration.page.PageApplier;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageRange;
@@ -62,7 +62,8 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         try {
             log = resources.add(new TargetLog(Path.of(vm.spec().serialLog())));
             files.add(log::sync);
-            logTimes = resources.add(new TargetLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
+            logTimes = resources.add(
+                    new TargetLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
             PageRange memory = PageRange.of(machine.memoryToFill());
             BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
             applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));

@@ -122,7 +122,8 @@ final class ReceiveSession {
                     .transport();
             receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
             ObjectNode session = (ObjectNode) Json.tree(receiver.session());
-            opened.complete(new MigrationOps.Opened(session.put(MigrationOps.LOG_TIMES, true).toString()));
+            opened.complete(new MigrationOps.Opened(
+                    session.put(MigrationOps.LOG_TIMES, true).toString()));
             receive(guest);
             if (guest.isHandedOver()) {
                 holdFlushes(vm, true);

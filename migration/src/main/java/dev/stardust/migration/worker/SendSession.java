@@ -1,6 +1,5 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.hypervisor.platform.SerialLogTimes;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
@@ -242,7 +242,8 @@ final class SendSession {
                 new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
         if (Json.read(session, JsonNode.class).path(MigrationOps.LOG_TIMES).asBoolean()) {
-            logTimes = resources.add(new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
+            logTimes = resources.add(
+                    new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
         }
         pending = new DirtyBitmap(memory.pages());
         resources.add(machine::stopDirtyLog);

@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.List;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
@@ -14,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -124,7 +124,8 @@ final class ClusterCareCommands {
             Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
             Path made = folder.resolve("backup");
             // On a signal they are deleted in reverse order.
-            List.of(folder, made, folder.resolve("backup.new")).forEach(path -> path.toFile().deleteOnExit());
+            List.of(folder, made, folder.resolve("backup.new"))
+                    .forEach(path -> path.toFile().deleteOnExit());
             try {
                 SealedJson.write(made, Clusters.Backup.KIND, Clusters.Backup.VERSION, backup);
                 TokenFile.replace(whole, Files.readString(made));

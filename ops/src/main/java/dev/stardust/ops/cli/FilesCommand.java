@@ -1,7 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.LinkOption;
 import dev.stardust.chunk.format.TreeEntry;
 import dev.stardust.chunk.format.TreeImage;
 import dev.stardust.chunk.manifest.ImportResult;
@@ -10,7 +8,9 @@ import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;

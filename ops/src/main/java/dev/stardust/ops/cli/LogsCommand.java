@@ -1,10 +1,11 @@
 package dev.stardust.ops.cli;
 
-import java.time.Clock;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.time.Clock;
+import java.time.ZoneId;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,7 +40,8 @@ final class LogsCommand implements Callable<Integer> {
     @Option(
             names = "--since",
             paramLabel = "TIME",
-            description = "Show only output since a duration ago (10m, 1h30m), a time (2026-01-02T15:04:05Z) or a Unix timestamp.")
+            description =
+                    "Show only output since a duration ago (10m, 1h30m), a time (2026-01-02T15:04:05Z) or a Unix timestamp.")
     private String since;
 
     @Option(
@@ -90,7 +92,7 @@ final class LogsCommand implements Callable<Integer> {
     }
 
     private long offsetSince(ApiClient client) {
-        long sinceMs = PointInTime.epochMs("--since", since, Clock.systemDefaultZone());
+        long sinceMs = PointInTime.epochMs("--since", since, Clock.system(ZoneId.systemDefault()));
         return client.askWith("sinceMs=" + sinceMs, Guests.SEEK_LOG, null, vm).next();
     }
 

@@ -16,7 +16,8 @@ final class PointInTime {
     private static final String NUMBER = "[0-9]{1,10}(?:\\.[0-9]{1,9})?";
     private static final Pattern PART = Pattern.compile("(" + NUMBER + ")(ms|[smhd])");
     private static final Pattern DURATION = Pattern.compile("(?:" + PART + "){1,5}");
-    private static final Map<String, Long> UNIT_MS = Map.of("ms", 1L, "s", 1_000L, "m", 60_000L, "h", 3_600_000L, "d", 86_400_000L);
+    private static final Map<String, Long> UNIT_MS =
+            Map.of("ms", 1L, "s", 1_000L, "m", 60_000L, "h", 3_600_000L, "d", 86_400_000L);
 
     private PointInTime() {}
 
@@ -27,7 +28,8 @@ final class PointInTime {
         } catch (DateTimeException | ArithmeticException e) {
             throw new CliException(
                     CliException.USAGE,
-                    option + " must be a duration like 10m or 1h30m, a time like 2026-01-02T15:04:05Z, or a Unix timestamp, not '"
+                    option
+                            + " must be a duration like 10m or 1h30m, a time like 2026-01-02T15:04:05Z, or a Unix timestamp, not '"
                             + Printable.of(text) + "'");
         }
     }
@@ -50,11 +52,15 @@ final class PointInTime {
         if (text.matches(".*T.*[Z+-].*")) {
             return OffsetDateTime.parse(text).toInstant();
         }
-        LocalDateTime local = text.contains("T") ? LocalDateTime.parse(text) : LocalDate.parse(text).atStartOfDay();
+        LocalDateTime local = text.contains("T")
+                ? LocalDateTime.parse(text)
+                : LocalDate.parse(text).atStartOfDay();
         return local.atZone(clock.getZone()).toInstant();
     }
 
     private static long milliseconds(String number, String unit) {
-        return new BigDecimal(number).multiply(BigDecimal.valueOf(UNIT_MS.get(unit))).longValue();
+        return new BigDecimal(number)
+                .multiply(BigDecimal.valueOf(UNIT_MS.get(unit)))
+                .longValue();
     }
 }

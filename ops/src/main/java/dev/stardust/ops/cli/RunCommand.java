@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.Set;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -12,6 +11,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import picocli.CommandLine.Command;
@@ -297,10 +297,12 @@ final class RunCommand implements Callable<Integer> {
     private void saveBase(ApiClient client) {
         Images.Saved saved;
         try {
-            saved = Jobs.run(client, Images.SAVE_BASE, new Images.Save(saveBase, name, saveWhen), saveBase, state -> {});
+            saved = Jobs.run(
+                    client, Images.SAVE_BASE, new Images.Save(saveBase, name, saveWhen), saveBase, state -> {});
         } catch (CliException e) {
             // A refused command leaves no VM. After another failure the VM stays, since its log may explain it.
-            if (Set.of(CliException.USAGE, CliException.CONFLICT, CliException.REFUSED).contains(e.exitCode())) {
+            if (Set.of(CliException.USAGE, CliException.CONFLICT, CliException.REFUSED)
+                    .contains(e.exitCode())) {
                 client.tree(Vms.REMOVE, null, "force=true", name);
             }
             throw e;

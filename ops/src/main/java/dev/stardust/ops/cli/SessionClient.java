@@ -1,7 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.ops.copy.Pieces;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Input;
@@ -12,6 +10,8 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -177,11 +177,12 @@ final class SessionClient {
         } else {
             quietly(Input.ofSignal(number));
             if (atTerminal && number == SignalTrap.TERMINATE) {
-                CompletableFuture.delayedExecutor(TERMINAL_GRACE_S, TimeUnit.SECONDS).execute(() -> {
-                    if (!over) {
-                        leave(128 + number);
-                    }
-                });
+                CompletableFuture.delayedExecutor(TERMINAL_GRACE_S, TimeUnit.SECONDS)
+                        .execute(() -> {
+                            if (!over) {
+                                leave(128 + number);
+                            }
+                        });
             }
         }
     }

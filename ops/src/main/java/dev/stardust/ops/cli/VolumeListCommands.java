@@ -97,12 +97,15 @@ final class VolumeListCommands {
             if (image != null) {
                 throw new CliException(CliException.USAGE, "--image is for a store: name it by --store");
             }
-            Volumes.Create volume = new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host, durability);
+            Volumes.Create volume =
+                    new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host, durability);
             JsonNode created = client.tree(Volumes.CREATE, volume, "");
             if (durability != null && !created.has("durability")) {
                 client.ask(Volumes.REMOVE, null, name);
-                throw new CliException(CliException.REFUSED, "cannot create volume " + name + ": the node at " + client.address()
-                        + " is too old for --durability. Upgrade the node, or omit the option");
+                throw new CliException(
+                        CliException.REFUSED,
+                        "cannot create volume " + name + ": the node at " + client.address()
+                                + " is too old for --durability. Upgrade the node, or omit the option");
             }
             return created;
         }
@@ -170,7 +173,9 @@ final class VolumeListCommands {
                         v.path("name").asText(),
                         v.path("host").asText(),
                         Units.bytes(v.path("sizeBytes").asLong()),
-                        vms.toString(), v.path("durability").asText("-"), v.at("/copies/state").asText("-"));
+                        vms.toString(),
+                        v.path("durability").asText("-"),
+                        v.at("/copies/state").asText("-"));
             }
             table.print(out);
         }

@@ -8,7 +8,9 @@ public final class Guests {
     public static final Operation<Void, Log> LOG = Operation.get(
             "/vms/{vm}/logs", Log.class, "What the guest wrote to its serial port, from the byte ?offset=N on.");
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
-            "/vms/{vm}/logs/offset", Log.class, "Returns as 'next' the offset of the first output since ?sinceMs=MILLISECONDS of the Unix epoch.");
+            "/vms/{vm}/logs/offset",
+            Log.class,
+            "Returns as 'next' the offset of the first output since ?sinceMs=MILLISECONDS of the Unix epoch.");
     public static final Operation<Typed, Printed> CONSOLE = Operation.post(
             "/vms/{vm}/console",
             Typed.class,

@@ -52,7 +52,8 @@ public final class Volumes {
      * @param durability {@code local} or {@code replicated}; missing from an older node
      * @param copies missing from an older node
      */
-    public record Volume(String name, String host, long sizeBytes, List<String> vms, String durability, CopyState copies) {
+    public record Volume(
+            String name, String host, long sizeBytes, List<String> vms, String durability, CopyState copies) {
         /** A volume as an older node describes it. */
         public Volume(String name, String host, long sizeBytes, List<String> vms) {
             this(name, host, sizeBytes, vms, null, null);

@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
@@ -27,6 +26,7 @@ import dev.stardust.vm.actor.GuestPart;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.spec.Signals;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
@@ -98,7 +98,11 @@ final class GuestRoutes {
     private CompletionStage<Log> seekLog(String vm, long sinceMs) {
         node.get().catalog().now().requireLevel(HostEntry.IDENTITY_LEVEL); // An older host would ignore the time.
         return node.get()
-                .<LogPart>askHostOf(vm, TIMEOUT, "reading the log of " + vm, replyTo -> new GuestRequest.ReadLog(vm, 0, sinceMs, replyTo))
+                .<LogPart>askHostOf(
+                        vm,
+                        TIMEOUT,
+                        "reading the log of " + vm,
+                        replyTo -> new GuestRequest.ReadLog(vm, 0, sinceMs, replyTo))
                 .thenApply(part -> {
                     requireNone(part.error(), ErrorCode.REFUSED);
                     return new Log(NOTHING, part.next(), false);

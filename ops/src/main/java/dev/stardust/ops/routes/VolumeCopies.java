@@ -35,7 +35,10 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
         if (durability().equals(LOCAL)) {
             return picture.living().contains(volume.host())
                     ? new CopyState("single", "the only copy is on host " + host)
-                    : new CopyState("unavailable", "the only copy is on host " + host + ", which " + picture.stateOf(volume.host()).words());
+                    : new CopyState(
+                            "unavailable",
+                            "the only copy is on host " + host + ", which "
+                                    + picture.stateOf(volume.host()).words());
         }
         if (!hasCopies()) {
             return new CopyState("pending", "copies are created when a VM first writes to the volume");
@@ -55,7 +58,8 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                 ? new CopyState("healthy", "all flushed writes are on two hosts")
                 : new CopyState(
                         due.away().isEmpty() ? "syncing" : "degraded",
-                        "chunks on " + String.join(", ", behind) + " may lack their second copy: see 'stardust cluster status'");
+                        "chunks on " + String.join(", ", behind)
+                                + " may lack their second copy: see 'stardust cluster status'");
     }
 
     private boolean hasCopies() {

@@ -1,23 +1,23 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.cluster.ring.RingSnapshot;
-import java.util.Optional;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.scheduler.actor.VolumeRemoval;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -45,14 +45,23 @@ final class VolumeRoutes {
     }
 
     private CompletionStage<Volume> get(String name) {
-        return node.get().catalog().shown().thenApply(picture -> describe(node.get(), picture, name, find(picture, name)));
+        return node.get()
+                .catalog()
+                .shown()
+                .thenApply(picture -> describe(node.get(), picture, name, find(picture, name)));
     }
 
     static Volume describe(Member member, Picture picture, String name, VolumeEntry volume) {
-        Optional<RingSnapshot> ring = member.registry().now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
+        Optional<RingSnapshot> ring =
+                member.registry().now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
         VolumeCopies copies = new VolumeCopies(picture, ring, name, volume);
         return new Volume(
-                name, picture.hostName(volume.host()), volume.sizeMib() * BYTES_PER_MIB, picture.usersOf(name), copies.durability(), copies.state());
+                name,
+                picture.hostName(volume.host()),
+                volume.sizeMib() * BYTES_PER_MIB,
+                picture.usersOf(name),
+                copies.durability(),
+                copies.state());
     }
 
     private CompletionStage<Volume> create(Volumes.Create request) {
@@ -66,7 +75,8 @@ final class VolumeRoutes {
             String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
             requireTakesVolumes(picture, host);
             if (replicated) {
-                picture.requireLevel(HostEntry.IDENTITY_LEVEL); // An older node drops the field when it rewrites the entry.
+                picture.requireLevel(
+                        HostEntry.IDENTITY_LEVEL); // An older node drops the field when it rewrites the entry.
             }
             VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null);
             return new Change<>(
@@ -77,8 +87,11 @@ final class VolumeRoutes {
     }
 
     private static boolean isReplicated(String durability) {
-        if (durability != null && !List.of(VolumeCopies.LOCAL, VolumeCopies.REPLICATED).contains(durability)) {
-            throw new ClusterException(ErrorCode.USAGE, "durability must be local or replicated, not '" + Names.printable(durability) + "'");
+        if (durability != null
+                && !List.of(VolumeCopies.LOCAL, VolumeCopies.REPLICATED).contains(durability)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "durability must be local or replicated, not '" + Names.printable(durability) + "'");
         }
         return VolumeCopies.REPLICATED.equals(durability);
     }

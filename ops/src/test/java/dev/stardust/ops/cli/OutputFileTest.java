@@ -23,12 +23,14 @@ class OutputFileTest {
         private StalledExport() {}
 
         public static void main(String[] args) throws IOException {
-            NewFile.write(Path.of(args[0], "volume.raw"), disk -> OutputFile.write(Path.of(args[0], "image.tar"), out -> {
-                System.out.println("writing");
-                while (true) {
-                    LockSupport.park();
-                }
-            }));
+            NewFile.write(
+                    Path.of(args[0], "volume.raw"),
+                    disk -> OutputFile.write(Path.of(args[0], "image.tar"), out -> {
+                        System.out.println("writing");
+                        while (true) {
+                            LockSupport.park();
+                        }
+                    }));
         }
     }
 
@@ -59,10 +61,12 @@ class OutputFileTest {
     @Test
     void aFailureKeepsTheFileThatWasThere() throws IOException {
         Path target = Files.writeString(dir.resolve("image.tar"), "old");
-        assertThrows(IOException.class, () -> OutputFile.write(target, out -> {
-            out.write(1);
-            throw new IOException("the node went away");
-        }));
+        assertThrows(
+                IOException.class,
+                () -> OutputFile.write(target, out -> {
+                    out.write(1);
+                    throw new IOException("the node went away");
+                }));
         assertEquals(List.of("image.tar"), files());
         assertEquals("old", Files.readString(target));
         OutputFile.write(target, out -> out.write('n'));

@@ -34,6 +34,7 @@ class PointInTimeTest {
     void rejectsAnythingElse(String text) {
         assertEquals(
                 CliException.USAGE,
-                assertThrows(CliException.class, () -> PointInTime.epochMs("--since", text, CLOCK)).exitCode());
+                assertThrows(CliException.class, () -> PointInTime.epochMs("--since", text, CLOCK))
+                        .exitCode());
     }
 }

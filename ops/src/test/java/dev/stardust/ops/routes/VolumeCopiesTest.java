@@ -29,7 +29,8 @@ class VolumeCopiesTest {
     @BeforeEach
     void addHosts() {
         for (String host : RING.members().keySet()) {
-            write(Kind.HOSTS.put(host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2)));
+            write(Kind.HOSTS.put(
+                    host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2)));
             write(Kind.ALIVE.put(host, "boot"));
         }
     }
@@ -44,7 +45,12 @@ class VolumeCopiesTest {
 
     @Test
     void aReplicatedVolumeIsHealthyOnlyWhileAllChunksHaveTwoCopies() {
-        write(Kind.VOLUMES.put("data", new VolumeEntry("b", 64, null, null, true).movedTo("a").sized(128).filled(true)));
+        write(Kind.VOLUMES.put(
+                "data",
+                new VolumeEntry("b", 64, null, null, true)
+                        .movedTo("a")
+                        .sized(128)
+                        .filled(true)));
         assertEquals("replicated pending", shown());
         write(Kind.REPLICAS.put("data", ReplicaEntry.of("a", "00")));
         assertEquals("replicated syncing", shown());
@@ -66,12 +72,14 @@ class VolumeCopiesTest {
     }
 
     private void write(Op op) {
-        state = state.apply(1, state.index() + 1, new Txn("t" + state.index(), List.of(), List.of(op))).state();
+        state = state.apply(1, state.index() + 1, new Txn("t" + state.index(), List.of(), List.of(op)))
+                .state();
     }
 
     private String shown() {
         Picture picture = Picture.of(state);
-        VolumeCopies copies = new VolumeCopies(picture, Optional.of(RING), "data", picture.volumes().get("data"));
+        VolumeCopies copies = new VolumeCopies(
+                picture, Optional.of(RING), "data", picture.volumes().get("data"));
         return copies.durability() + " " + copies.state().state();
     }
 }

@@ -98,7 +98,8 @@ final class VolumePlan {
         VolumeEntry volume = there.get(mount.name());
         return volume == null || volume.replicated() == null || mount.readOnly()
                 ? mount
-                : new VolumeMount(mount.name(), mount.path(), false, mount.sizeMib(), mount.content(), mount.was(), true);
+                : new VolumeMount(
+                        mount.name(), mount.path(), false, mount.sizeMib(), mount.content(), mount.was(), true);
     }
 
     private int sizeMib(String volume) {

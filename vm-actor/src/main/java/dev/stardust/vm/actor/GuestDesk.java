@@ -77,8 +77,8 @@ final class GuestDesk {
 
     private void readLog(GuestRequest.ReadLog m) {
         var read = m.sinceMs() == null ? logs.read(m.vm(), m.offset()) : logs.seek(m.vm(), m.sinceMs());
-        read.whenComplete((part, failure) -> m.replyTo()
-                .tell(failure == null ? part : LogPart.failed(String.valueOf(failure.getMessage()))));
+        read.whenComplete((part, failure) ->
+                m.replyTo().tell(failure == null ? part : LogPart.failed(String.valueOf(failure.getMessage()))));
     }
 
     private void atConsole(GuestRequest.AtConsole m) {

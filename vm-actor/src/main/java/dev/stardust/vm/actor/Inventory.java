@@ -123,7 +123,15 @@ public final class Inventory {
                         .extras()
                         .volumes()
                         .forEach(volume -> then.add(Kind.VOLUMES.put(
-                                volume.name(), new VolumeEntry(self, volume.sizeMib(), volume.content(), null, picture.find(Kind.VOLUMES, volume.name()).map(VolumeEntry::replicated).orElse(null)))));
+                                volume.name(),
+                                new VolumeEntry(
+                                        self,
+                                        volume.sizeMib(),
+                                        volume.content(),
+                                        null,
+                                        picture.find(Kind.VOLUMES, volume.name())
+                                                .map(VolumeEntry::replicated)
+                                                .orElse(null)))));
             } else {
                 then.add(Kind.LEFT_BEHIND.put(self + "/" + vm, Long.toString(record.epoch())));
             }

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.util.OptionalLong;
 import dev.stardust.hypervisor.platform.SerialLogTimes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -9,6 +8,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -40,17 +40,22 @@ public final class SerialLogs {
 
     /** An empty part whose {@link LogPart#next} is the offset of the first output since that time. */
     CompletionStage<LogPart> seek(String vm, long sinceMs) {
-        return CompletableFuture.supplyAsync(() -> {
-            Path log = file(vm);
-            try {
-                OptionalLong offset = new SerialLogTimes(log).offsetSince(sinceMs, Files.exists(log) ? Files.size(log) : 0);
-                return offset.isPresent()
-                        ? new LogPart(new byte[0], offset.getAsLong(), false, "")
-                        : LogPart.failed("the log of VM " + vm + " has no times, because an older version wrote it. Omit --since, or run 'stardust restart " + vm + "'");
-            } catch (IOException e) {
-                return LogPart.failed("cannot read the times of the log of VM " + vm + ": " + e.getMessage());
-            }
-        }, blocking);
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    Path log = file(vm);
+                    try {
+                        OptionalLong offset =
+                                new SerialLogTimes(log).offsetSince(sinceMs, Files.exists(log) ? Files.size(log) : 0);
+                        return offset.isPresent()
+                                ? new LogPart(new byte[0], offset.getAsLong(), false, "")
+                                : LogPart.failed("the log of VM " + vm
+                                        + " has no times, because an older version wrote it. Omit --since, or run 'stardust restart "
+                                        + vm + "'");
+                    } catch (IOException e) {
+                        return LogPart.failed("cannot read the times of the log of VM " + vm + ": " + e.getMessage());
+                    }
+                },
+                blocking);
     }
 
     /** The log's file. */

@@ -66,8 +66,7 @@ public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfil
                 .map(entry -> entry.spec().extras().volumes())
                 .orElse(List.of())) {
             read(state, Kind.VOLUMES, mount.name())
-                    .ifPresent(volume -> then.add(
-                            Kind.VOLUMES.put(mount.name(), volume.movedTo(host))));
+                    .ifPresent(volume -> then.add(Kind.VOLUMES.put(mount.name(), volume.movedTo(host))));
         }
         return new Txn(txn.requestId(), txn.when(), then, txn.otherwise());
     }
