@@ -1,8 +1,12 @@
 #define _GNU_SOURCE
 #include "mounts.h"
 
+#include "folders.h"
+
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <mntent.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -10,6 +14,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum { MAX_MOUNTS = 256 };
@@ -46,14 +51,58 @@ static void link_at(const char *target, const char *path) {
     }
 }
 
+/* False where another init manages the filesystems. */
+static bool owns_system;
+
+/* Lists the mount points below /tmp, outer ones first. */
+static int list_mounts_below_tmp(char **found) {
+    int count = 0;
+    FILE *mounts = setmntent("/proc/self/mounts", "re");
+    struct mntent *entry;
+    while (mounts != NULL && count < MAX_MOUNTS && (entry = getmntent(mounts)) != NULL) {
+        if (strncmp(entry->mnt_dir, "/tmp/", 5) == 0 && (found[count] = strdup(entry->mnt_dir)) != NULL) {
+            count++;
+        }
+    }
+    if (mounts != NULL) {
+        endmntent(mounts);
+    }
+    return count;
+}
+
+void mounts_tmp_in_memory(void) {
+    static char *volumes[MAX_MOUNTS];
+    struct stat root, tmp;
+    if (!owns_system || stat("/", &root) < 0 || stat("/tmp", &tmp) < 0 || tmp.st_dev != root.st_dev) {
+        return;
+    }
+    int count = list_mounts_below_tmp(volumes);
+    int covered = open("/tmp", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (count > 0 || is_empty_folder("/tmp")) {
+        mount_at("tmpfs", "/tmp", MS_NOSUID | MS_NODEV, "mode=1777");
+    }
+    for (int i = 0; i < count; i++) {
+        char from[PATH_MAX];
+        snprintf(from, sizeof from, "/proc/self/fd/%d/%s", covered, volumes[i] + 5);
+        /* ENOENT: it is nested in a volume that has moved already. */
+        if (!folders_make(volumes[i]) || (mount(from, volumes[i], NULL, MS_MOVE, NULL) < 0 && errno != ENOENT)) {
+            dprintf(2, "stardust-agent: cannot move the mount at %s: %s\n", volumes[i], strerror(errno));
+        }
+        free(volumes[i]);
+    }
+    close(covered);
+}
+
 void mounts_of_system(void) {
+    struct statvfs root;
+    owns_system = true;
     mount_at("devpts", "/dev/pts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=0620,ptmxmode=0666");
     mount_at("tmpfs", "/dev/shm", MS_NOSUID | MS_NODEV, "mode=1777");
     mount_at("mqueue", "/dev/mqueue", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     mount_at("tmpfs", "/run", MS_NOSUID | MS_NODEV, "mode=0755");
     mount_at("cgroup2", "/sys/fs/cgroup", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
-    if (is_empty_folder("/tmp")) {
-        mount_at("tmpfs", "/tmp", MS_NOSUID | MS_NODEV, "mode=1777");
+    if (statvfs("/", &root) == 0 && (root.f_flag & ST_RDONLY) != 0) {
+        mounts_tmp_in_memory();
     }
     link_at("/proc/self/fd", "/dev/fd");
     link_at("/proc/self/fd/0", "/dev/stdin");

@@ -2,6 +2,7 @@
 #include "setup.h"
 
 #include "folders.h"
+#include "mounts.h"
 #include "options.h"
 #include "resolver.h"
 
@@ -42,6 +43,10 @@ static const char *apply_all(const struct frame *frame) {
     char *before = NULL;
     size_t at = 0;
     struct field field;
+    bool read_only = number_field(frame, T_CODE, 0) != 0;
+    if (read_only) {
+        mounts_tmp_in_memory();
+    }
     while (wrong == NULL && next_field(frame, &at, &field) > 0) {
         char *text = text_of(&field);
         wrong = text == NULL ? NULL : apply(field.tag, before, text);
@@ -53,8 +58,7 @@ static const char *apply_all(const struct frame *frame) {
     resolver_write_again();
     errno = error;
     /* The mount, not the filesystem: what is under way to its disk goes on. */
-    if (wrong == NULL && number_field(frame, T_CODE, 0) != 0
-        && mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0) {
+    if (wrong == NULL && read_only && mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0) {
         wrong = "cannot make the root read-only";
     }
     return wrong;

@@ -120,7 +120,7 @@ class GuestBootTest {
                                 "wget -q -O - http://10.0.2.2:"
                                         + server.getAddress().getPort() + "/"));
                 assertEquals("1 (init) S", shell(agent, "cat /proc/1/stat").substring(0, 10));
-                for (String mount : List.of("/dev/pts", "/dev/shm", "/run", "/tmp", "/sys/fs/cgroup")) {
+                for (String mount : List.of("/dev/pts", "/dev/shm", "/run", "/sys/fs/cgroup")) {
                     assertTrue(shell(agent, "mount").contains(" on " + mount + " type "), mount);
                 }
                 assertThrows(AgentException.class, () -> await(agent.attach(new Said())));

@@ -99,7 +99,7 @@ class LazyStartTest {
         pair.run("-d", "--memory", "160MiB", "--name", "lazy", "busybox", "sleep", "1000")
                 .ok();
         pair.cli()
-                .fed(Files.write(folder.resolve("goods"), goods), "exec", "-i", "lazy", "sh", "-c", "cat >/tmp/goods")
+                .fed(Files.write(folder.resolve("goods"), goods), "exec", "-i", "lazy", "sh", "-c", "cat >/run/goods")
                 .ok();
         form(2);
         byte[] bundle = packed("lazy");
@@ -114,7 +114,7 @@ class LazyStartTest {
                 assertEquals(
                         "early\n", there("exec", "lazy", "echo", "early").ok().out());
                 Future<Cli.Answer> reading =
-                        beside.submit(() -> there("exec", "lazy", "sh", "-c", "md5sum </tmp/goods"));
+                        beside.submit(() -> there("exec", "lazy", "sh", "-c", "md5sum </run/goods"));
                 await("reason", WAITING);
                 assertFalse(run.isDone() || reading.isDone());
                 server.letGo();
@@ -132,7 +132,7 @@ class LazyStartTest {
         for (String vm : List.of("lazy", "copy")) {
             assertEquals(
                     sum,
-                    there("exec", vm, "sh", "-c", "md5sum </tmp/goods").ok().out(),
+                    there("exec", vm, "sh", "-c", "md5sum </run/goods").ok().out(),
                     vm);
         }
     }

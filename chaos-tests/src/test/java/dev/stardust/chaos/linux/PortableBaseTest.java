@@ -37,7 +37,7 @@ class PortableBaseTest {
             n=0
             while :; do
               n=$((n + 1))
-              echo $n >/tmp/count
+              echo $n >/run/count
               [ $n -eq 3 ] && echo warm
               sleep 0.1
             done
@@ -153,7 +153,7 @@ class PortableBaseTest {
 
     private static int count(String vm) throws Exception {
         return Integer.parseInt(
-                pair.shell(vm, "until n=$(cat /tmp/count) && [ -n \"$n\" ]; do sleep 0.05; done; echo $n")
+                pair.shell(vm, "until n=$(cat /run/count) && [ -n \"$n\" ]; do sleep 0.05; done; echo $n")
                         .strip());
     }
 }

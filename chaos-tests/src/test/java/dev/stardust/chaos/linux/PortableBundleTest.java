@@ -35,7 +35,7 @@ class PortableBundleTest {
 
     /** The file is never empty. */
     private static final String COUNT =
-            "n=0; while :; do n=$((n + 1)); echo $n >/tmp/next; mv /tmp/next /tmp/count; sleep 1; done";
+            "n=0; while :; do n=$((n + 1)); echo $n >/run/next; mv /run/next /run/count; sleep 1; done";
 
     private static PortableNodes pair;
     private static Path folder;
@@ -85,7 +85,7 @@ class PortableBundleTest {
                 .ok();
         pair.awaitReady("shop");
         pair.shell("shop", "echo goods >/root/state");
-        int counted = Integer.parseInt(pair.shell("shop", "cat /tmp/count").strip());
+        int counted = Integer.parseInt(pair.shell("shop", "cat /run/count").strip());
         here("bundle", "keygen", key).ok();
 
         here("pack", "shop", "-o", file, "--with-state", "--sign", key).ok();
@@ -106,7 +106,7 @@ class PortableBundleTest {
                 there("run", file, "--trusted-only", "--name", "branch").ok();
         assertTrue(run.err().contains("signed by alice"), run.toString());
         assertEquals("", there("port", "branch").ok().out(), "a file opens no port of a host");
-        int on = Integer.parseInt(shellThere("branch", "cat /tmp/count").strip());
+        int on = Integer.parseInt(shellThere("branch", "cat /run/count").strip());
         assertTrue(on >= counted, on + " is before " + counted);
         assertEquals("goods\nbranch\n", shellThere("branch", "cat /root/state; hostname"));
         String id = "cat /etc/machine-id";
@@ -131,7 +131,7 @@ class PortableBundleTest {
         Path password = Files.writeString(folder.resolve("password"), "open sesame\n");
         pair.run("-d", "--memory", "128MiB", "--name", "unfit", "busybox", "sleep", "1000")
                 .ok();
-        pair.shell("unfit", "echo goods >/root/state; sync; echo lost >/tmp/memory");
+        pair.shell("unfit", "echo goods >/root/state; sync; echo lost >/run/memory");
         here(
                         "pack",
                         "unfit",
@@ -159,7 +159,7 @@ class PortableBundleTest {
                     Progress.NONE);
         }
         there("run", other.toString(), "--password-file", password.toString()).ok();
-        assertEquals("goods\n2\n", shellThere("unfit", "cat /root/state; nproc; [ ! -e /tmp/memory ]"));
+        assertEquals("goods\n2\n", shellThere("unfit", "cat /root/state; nproc; [ ! -e /run/memory ]"));
         String told = there("ps").ok().out();
         assertTrue(told.contains("it was started from its disks, without the memory"), told);
         there("rm", "--force", "unfit").ok();
@@ -184,7 +184,7 @@ class PortableBundleTest {
                         COUNT)
                 .ok();
         pair.awaitReady("safe");
-        pair.shell("safe", "echo goods >/root/state; echo lost >/tmp/memory");
+        pair.shell("safe", "echo goods >/root/state; echo lost >/run/memory");
         here("pack", "safe", "-o", file).refused(REFUSED, "token", "--encrypt", "--disk-only");
         assertTrue(Files.notExists(Path.of(file)));
 
@@ -196,7 +196,7 @@ class PortableBundleTest {
         assertTrue(run.err().contains("nobody signed it"), run.toString());
         assertEquals(
                 "goods\nof this place\n",
-                shellThere("safe", "cat /root/state /run/secrets/token; [ ! -e /tmp/memory ]"));
+                shellThere("safe", "cat /root/state /run/secrets/token; [ ! -e /run/memory ]"));
         there("rm", "--force", "safe").ok();
         pair.remove("safe");
     }
@@ -206,7 +206,7 @@ class PortableBundleTest {
     void aVmWithAVolumeGoesOnFromAWebServerWithoutACluster() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "far", "-v", "load:/data:size=64M", "busybox", "sh", "-c", COUNT)
                 .ok();
-        pair.shell("far", "echo goods >/data/state; sync; echo mind >/tmp/memory");
+        pair.shell("far", "echo goods >/data/state; sync; echo mind >/run/memory");
         here("pack", "far", "-o", folder.resolve("far.smolmachine").toString()).ok();
         pair.remove("far");
         here("volume", "rm", "load").ok();
@@ -228,7 +228,7 @@ class PortableBundleTest {
                     .strip()
                     .split("[ =]");
             token = Path.of(way[4]);
-            String read = "echo 3 >/proc/sys/vm/drop_caches; cat /data/state /tmp/memory";
+            String read = "echo 3 >/proc/sys/vm/drop_caches; cat /data/state /run/memory";
             assertEquals(
                     "goods\nmind\n",
                     here("exec", "--node", way[2], "--token-file", way[4], "far", "sh", "-c", read)
@@ -268,7 +268,7 @@ class PortableBundleTest {
                         .out());
 
         there("run", "--name", "again", "--from", "old").ok();
-        assertTrue(Integer.parseInt(shellThere("again", "cat /tmp/count").strip()) > 0);
+        assertTrue(Integer.parseInt(shellThere("again", "cat /run/count").strip()) > 0);
         assertArrayEquals(whole, Files.readAllBytes(file));
         there("rm", "--force", "again").ok();
         there("snapshot", "rm", "old").ok();

@@ -82,7 +82,7 @@ class PortableFaultTest {
     void aNodeThatWasKilledFindsItsGuestsRunningWhenItIsBack() throws Exception {
         Member host = pair.second();
         start("survivor", host);
-        pair.shell("survivor", "echo kept >/tmp/kept");
+        pair.shell("survivor", "echo kept >/run/kept");
         long qemu = pair.qemu("survivor").pid();
         LocalCluster.killNode(host);
         assertTrue(ProcessHandle.of(qemu).orElseThrow().isAlive(), "the guest ended with its node");
@@ -91,7 +91,7 @@ class PortableFaultTest {
         pair.awaitState("survivor", "running");
         pair.awaitReady("survivor");
         assertEquals(qemu, pair.qemu("survivor").pid());
-        assertEquals("kept\n", pair.shell("survivor", "cat /tmp/kept"));
+        assertEquals("kept\n", pair.shell("survivor", "cat /run/kept"));
         pair.remove("survivor");
         assertFalse(ProcessHandle.of(qemu).map(ProcessHandle::isAlive).orElse(false), "QEMU outlived its VM");
     }

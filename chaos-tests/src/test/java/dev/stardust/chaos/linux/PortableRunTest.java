@@ -112,12 +112,21 @@ class PortableRunTest {
         pair.remove("copy");
         pair.cli().run("snapshot", "rm", "pages-1").ok();
 
+        pair.shell("pages", "echo kept >/tmp/file");
         pair.cli().run("stop", "pages").ok();
         assertEquals("stopped", pair.vm("pages").path("state").asText());
+        assertTrue(pair.vm("pages").path("reason").asText().startsWith("requested by "), pair.vm("pages")::toString);
         String log = pair.log("pages");
         assertTrue(log.contains("the page is served"), log);
         assertTrue(log.contains("goodbye"), log);
         assertThrows(IllegalStateException.class, () -> Page.get(port));
+        pair.cli().run("start", "pages").ok();
+        assertEquals("kept\n", pair.shell("pages", "cat /tmp/file"));
+        pair.cli().run("kill", "pages").ok();
+        LocalCluster.await(
+                "the sender of the signal is named",
+                PortableNodes.LIMIT_MS,
+                () -> pair.vm("pages").path("reason").asText().endsWith("@127.0.0.1 sent signal 9"));
         pair.remove("pages");
     }
 
@@ -141,6 +150,7 @@ class PortableRunTest {
                 """
                 hostname; pwd; grep -c -e '10.1.2.3 db' -e '10.0.2.15 other' /etc/hosts; cat /etc/resolv.conf
                 df -m /tmp/fast | tail -n 1 | tr -s ' ' | cut -d ' ' -f 2; touch /x 2>/dev/null || echo read-only
+                df /tmp /tmp/in/volume | tail -n 2 | cut -c 1-5
                 df -m / | tail -n 1 | tr -s ' ' | cut -d ' ' -f 2
                 """;
         String said = pair.run(
@@ -150,13 +160,15 @@ class PortableRunTest {
                         "--dns=9.9.9.9",
                         "--tmpfs=/tmp/fast:size=3m",
                         "--read-only",
+                        "--volume=below-tmp:/tmp/in/volume:size=16MiB",
                         "--disk-size=3GiB",
                         "box",
                         "PATH=/bin; alias > /dev/null; for a in hostname grep cat df tail tr cut touch; do alias $a=\"busybox $a\"; done;"
                                 + " eval '" + look.replace("'", "'\\''") + "'")
                 .ok()
                 .out();
-        assertTrue(said.startsWith("other\n/srv/made\n2\nnameserver 9.9.9.9\n3\nread-only\n30"), said);
+        assertTrue(said.startsWith("other\n/srv/made\n2\nnameserver 9.9.9.9\n3\nread-only\ntmpfs\n/dev/\n30"), said);
+        pair.cli().run("volume", "rm", "below-tmp").ok();
         assertEquals(
                 "passing\n",
                 pair.run(

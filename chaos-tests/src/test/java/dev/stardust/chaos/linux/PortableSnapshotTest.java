@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
 class PortableSnapshotTest {
-    private static final String COUNT = "n=0; while :; do n=$((n + 1)); echo $n >/tmp/count; sleep 1; done";
+    private static final String COUNT = "n=0; while :; do n=$((n + 1)); echo $n >/run/count; sleep 1; done";
 
     private static PortableNodes pair;
 
@@ -60,8 +60,8 @@ class PortableSnapshotTest {
         runCounting("shop");
         pair.shell(
                 "shop",
-                "echo good >/root/state; sync; echo early >/tmp/memory; mkdir -p /etc/stardust; cd /etc/stardust;"
-                        + " printf '#!/bin/sh\\necho $1 >/tmp/hook' >resumed; chmod +x resumed");
+                "echo good >/root/state; sync; echo early >/run/memory; mkdir -p /etc/stardust; cd /etc/stardust;"
+                        + " printf '#!/bin/sh\\necho $1 >/run/hook' >resumed; chmod +x resumed");
         int counted = count("shop");
         assertEquals(
                 "shop-1\n",
@@ -69,17 +69,17 @@ class PortableSnapshotTest {
                         .run("snapshot", "create", "shop", "-m", "before it")
                         .ok()
                         .out());
-        pair.shell("shop", "echo bad >/root/state; sync; echo late >/tmp/memory");
+        pair.shell("shop", "echo bad >/root/state; sync; echo late >/run/memory");
 
         String said =
                 pair.cli().run("snapshot", "restore", "shop", "shop-1").ok().out();
 
         assertEquals("shop is as it was at shop-1; how it was before is kept as shop-2\n", said);
-        assertEquals("good\nearly\nshop\n", pair.shell("shop", "cat /root/state /tmp/memory; hostname"));
+        assertEquals("good\nearly\nshop\n", pair.shell("shop", "cat /root/state /run/memory; hostname"));
         assertTrue(count("shop") >= counted, "it counts on from where it was");
-        assertEquals("restored\n", pair.shell("shop", "until grep . /tmp/hook 2>/dev/null; do sleep 0.1; done"));
+        assertEquals("restored\n", pair.shell("shop", "until grep . /run/hook 2>/dev/null; do sleep 0.1; done"));
         pair.cli().run("snapshot", "restore", "shop", "shop-2").ok();
-        assertEquals("bad\nlate\n", pair.shell("shop", "cat /root/state /tmp/memory"), "what it was in between");
+        assertEquals("bad\nlate\n", pair.shell("shop", "cat /root/state /run/memory"), "what it was in between");
 
         String tree = pair.cli().run("snapshot", "ls").ok().out();
         assertTrue(tree.contains("\n|- shop-2 ") && tree.contains("\n`- shop-3 "), tree);
@@ -101,14 +101,14 @@ class PortableSnapshotTest {
         runCounting("moved");
         pair.cli().run("snapshot", "create", "moved").ok();
         pair.cli().run("snapshot", "restore", "--forget", "moved", "moved-1").ok();
-        pair.shell("moved", "echo new >/root/new; sync; echo gone >/tmp/memory");
+        pair.shell("moved", "echo new >/root/new; sync; echo gone >/run/memory");
         pair.cli().run("stop", "moved").ok();
         assertEquals(
                 "moved-2\n", pair.cli().run("snapshot", "create", "moved").ok().out());
 
         pair.cli().run("start", "moved").ok();
         pair.awaitReady("moved");
-        assertEquals("new\n", pair.shell("moved", "cat /root/new; [ ! -e /tmp/memory ]"), "it booted from its disk");
+        assertEquals("new\n", pair.shell("moved", "cat /root/new; [ ! -e /run/memory ]"), "it booted from its disk");
 
         // That of a VM at rest has its disk alone.
         pair.cli().run("run", "--name", "other", "--from", "moved-2").ok();
@@ -253,14 +253,14 @@ class PortableSnapshotTest {
                         + " command: [sleep, '1000']%s}]";
         Path file = Files.writeString(folder.resolve("timed.yaml"), vm.formatted(""));
         pair.cli().run("deploy", file.toString()).ok();
-        pair.shell("timed", "cd /root; echo one >changed; echo two >gone; echo same >same; touch /tmp/memory");
+        pair.shell("timed", "cd /root; echo one >changed; echo two >gone; echo same >same; touch /run/memory");
         pair.cli()
                 .run("snapshot", "create", "timed", "--name", "mine", "--type", "disk", "--quiesce", "--level", "9")
                 .ok();
         Files.writeString(file, vm.formatted(", snapshots: {every: 1s, keepLast: 1, include: disks}"));
         pair.cli().run("deploy", file.toString()).ok();
 
-        pair.shell("timed", "cd /root; echo ONE >changed; rm gone; mkdir new; test -e /tmp/memory");
+        pair.shell("timed", "cd /root; echo ONE >changed; rm gone; mkdir new; test -e /run/memory");
         String diff = pair.cli().run("snapshot", "diff", "mine").ok().out();
         assertEquals(
                 List.of("C /root/changed  4 B -> 4 B", "D /root/gone  4 B", "A /root/new/"),
@@ -275,23 +275,23 @@ class PortableSnapshotTest {
 
     @Test
     void noProgramRunsOnInACopyBeforeItHasItsOwnRandomNumbersAndItsHookHasRun() throws Exception {
-        String draws = "cd /tmp; while :; do read x </proc/sys/kernel/random/uuid; echo $x >>drawn; done";
+        String draws = "cd /run; while :; do read x </proc/sys/kernel/random/uuid; echo $x >>drawn; done";
         pair.run("-d", "--memory", "128MiB", "--name", "dice", "busybox", "sh", "-c", draws)
                 .ok();
         pair.shell(
                 "dice",
-                "mkdir -p /etc/stardust; cd /etc/stardust; printf '#!/bin/sh\\necho $1 >>/tmp/drawn' >resumed; chmod +x resumed");
+                "mkdir -p /etc/stardust; cd /etc/stardust; printf '#!/bin/sh\\necho $1 >>/run/drawn' >resumed; chmod +x resumed");
 
         pair.cli().run("clone", "dice", "--count", "2").ok();
 
         // The first number after the hook may have been drawn before the moment.
         String read =
-                "cd /tmp; until [ $(grep -A2 copy drawn | wc -l) = 3 ]; do sleep 0.1; done; grep -n -A2 copy drawn";
+                "cd /run; until [ $(grep -A2 copy drawn | wc -l) = 3 ]; do sleep 0.1; done; grep -n -A2 copy drawn";
         List<String> one = pair.shell("dice-clone-1", read).lines().toList();
         List<String> two = pair.shell("dice-clone-2", read).lines().toList();
         assertEquals(one.get(0), two.get(0), "neither has drawn before its hook");
         assertNotEquals(one.get(2), two.get(2));
-        pair.shell("dice", "! grep copy /tmp/drawn && ! grep 'tracing stop' /proc/[0-9]*/status");
+        pair.shell("dice", "! grep copy /run/drawn && ! grep 'tracing stop' /proc/[0-9]*/status");
     }
 
     @Test
@@ -299,9 +299,9 @@ class PortableSnapshotTest {
     void memoryAloneGoesOnOnlyOverTheDisksOfItsMoment() throws Exception {
         Cli cli = pair.cli();
         runCounting("mind");
-        pair.shell("mind", "echo early >/tmp/memory; mount -o remount,ro /");
+        pair.shell("mind", "echo early >/run/memory; mount -o remount,ro /");
         cli.run("snapshot", "create", "mind", "--type", "memory").ok();
-        pair.shell("mind", "echo late >/tmp/memory");
+        pair.shell("mind", "echo late >/run/memory");
 
         assertEquals(
                 "mind is as it was at mind-1\n",
@@ -309,11 +309,11 @@ class PortableSnapshotTest {
                         .ok()
                         .out());
         assertEquals(
-                "early\n", pair.shell("mind", "cat /tmp/memory; mount -o remount,rw /; echo new >/root/new; sync"));
+                "early\n", pair.shell("mind", "cat /run/memory; mount -o remount,rw /; echo new >/root/new; sync"));
 
         String said = cli.run("snapshot", "restore", "mind", "mind-1").ok().out();
         assertTrue(said.matches("mind boots from its disks, .* have changed since.* kept as mind-2\n"), said);
-        assertEquals("new\n", pair.shell("mind", "cat /root/new; [ ! -e /tmp/memory ]"));
+        assertEquals("new\n", pair.shell("mind", "cat /root/new; [ ! -e /run/memory ]"));
     }
 
     @Test
@@ -413,7 +413,7 @@ class PortableSnapshotTest {
 
     private static int count(String vm) throws Exception {
         return Integer.parseInt(
-                pair.shell(vm, "until n=$(cat /tmp/count) && [ -n \"$n\" ]; do sleep 0.05; done; echo $n")
+                pair.shell(vm, "until n=$(cat /run/count) && [ -n \"$n\" ]; do sleep 0.05; done; echo $n")
                         .strip());
     }
 }

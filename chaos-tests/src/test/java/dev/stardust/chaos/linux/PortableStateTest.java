@@ -43,14 +43,14 @@ class PortableStateTest {
               if ((n % 16 == 15)); then
                 dd if=/root/appendonlydir/appendonly.aof.1.incr.aof iflag=nocache count=0 status=none || exit 8
                 ask 'DEBUG LOADAOF' +OK
-                : >/tmp/checked
+                : >/run/checked
               fi
             done
             """;
 
     /** Ends once the store has read all its keys from the disk, and was asked for each since. */
     private static final String CHECKED =
-            "for i in 1 2; do rm -f /tmp/checked; until [ -e /tmp/checked ]; do sleep 0.1; done; done; ";
+            "for i in 1 2; do rm -f /run/checked; until [ -e /run/checked ]; do sleep 0.1; done; done; ";
 
     @Test
     @Timeout(1800)
@@ -73,9 +73,9 @@ class PortableStateTest {
         Set<String> chances = new HashSet<>();
         String history = "";
         pair.shell("keys", CHECKED + "true");
-        String read = CHECKED + "cmp /root/history /tmp/history && cat /root/history";
+        String read = CHECKED + "cmp /root/history /run/history && cat /root/history";
         for (int round = 0; round < rounds; round++) {
-            pair.shell("keys", "echo " + round + " | tee -a /root/history /tmp/history");
+            pair.shell("keys", "echo " + round + " | tee -a /root/history /run/history");
             history += round + "\n";
             histories.put(cli.run("snapshot", "create", "keys").ok().out().strip(), history);
             String chosen = List.copyOf(histories.keySet()).get(random.nextInt(histories.size()));
