@@ -231,19 +231,6 @@ class UpkeepTest {
     }
 
     @Test
-    void aVmThatADrainStoppedRestartsWhenItsHostIsReady() throws Exception {
-        operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
-        try {
-            operator.out("drain node-3 --deadline 0s");
-            operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; a restart follows");
-        } finally {
-            operator.out("node ready node-3");
-        }
-        operator.await("/vms/loyal", "state", "running");
-        operator.out("rm --force loyal");
-    }
-
-    @Test
     void aDryRunThroughTheApiDeploysNothing() {
         JsonNode job = cluster.api().postText("/deployments?dry-run=true", file("dry", "", "name: dry"), Map.of());
         assertEquals(
@@ -348,6 +335,8 @@ class UpkeepTest {
             operator.await("/vms/web", "state", "running");
             assertTrue(operator.out("explain web").contains("its host node-3 died"));
             operator.type("prune").refused(6, "node-3", "may need any chunk");
+            assertTrue(operator.out("drain node-3").contains("pet stays: host node-3 "));
+            operator.out("node ready node-3");
         } finally {
             Operator.signal("CONT", LocalCluster.nodeProcesses(frozen));
         }

@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.Snapshots.Restore;
 import dev.stardust.ops.resource.Snapshots.Restored;
 import dev.stardust.ops.resource.Snapshots.Snapshot;
 import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Kind;
@@ -184,11 +185,11 @@ final class SnapshotRoutes {
             }
             String name = request.snapshot();
             Boolean earlierVm = snapshot.hasOwner(picture) ? null : true;
-            return keepPresent(vm, name, request.forget())
+            UnaryOperator<VmEntry> restored = entry -> entry.back(snapshot.back(name), name);
+            // Whether a snapshot without disks is restored or the VM only reboots is decided later.
+            return keepPresent(vm, name, request.forget(), snapshot.part() == null ? restored : null)
                     .thenCompose(kept -> unfit(picture, snapshot).thenCompose(why -> {
-                        CompletionStage<?> started = why.isPresent()
-                                ? vms.reboot(vm)
-                                : makeAnew(vm, entry -> entry.back(snapshot.back(name), name), job);
+                        CompletionStage<?> started = why.isPresent() ? vms.reboot(vm) : makeAnew(vm, restored, job);
                         return started.thenApply(done -> new Restored(vm, name, kept, why.orElse(null), earlierVm));
                     }));
         });
@@ -210,13 +211,18 @@ final class SnapshotRoutes {
     }
 
     private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
-        return keepPresent(vm, "how it was made", request.forget())
+        return keepPresent(vm, "how it was made", request.forget(), VmEntry::asMade)
                 .thenCompose(
                         kept -> makeAnew(vm, VmEntry::asMade, job).thenApply(done -> new Restored(vm, null, kept)));
     }
 
-    /** Refuses a VM that cannot go back; gives the name of the snapshot of how it is, or null. */
-    private CompletionStage<String> keepPresent(String vm, String where, boolean forget) {
+    /**
+     * Refuses a VM that cannot go back; gives the name of the snapshot of how it is, or null.
+     *
+     * @param change planned first if not null, so that a refused restore leaves no snapshot
+     */
+    private CompletionStage<String> keepPresent(
+            String vm, String where, boolean forget, UnaryOperator<VmEntry> change) {
         return node.get().catalog().current().thenCompose(picture -> {
             picture.requireAlive(vm);
             requireNewNodes(picture);
@@ -224,6 +230,10 @@ final class SnapshotRoutes {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "VM " + vm + " is removed once it ends (--rm), which it has to on the way back: start another");
+            }
+            if (change != null) {
+                DeploymentPlan.of(
+                        picture, "", List.of(change.apply(picture.vms().get(vm))), DeployOptions.back(vm));
             }
             SnapshotDesk.Label label =
                     new SnapshotDesk.Label(null, "before it went back to " + where, false, false, null, true);
