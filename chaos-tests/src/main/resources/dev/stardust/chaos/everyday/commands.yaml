@@ -81,9 +81,11 @@ rows:
   - type: $it logs --tail 1 web
     out: "two\n"
   - type: $it logs --since 1h web
-    err: --since
-    code: 2
-    podman: {out: "one\ntwo\n", err: "", code: 0, why: "`logs`"}
+    out: "one\ntwo\n"
+  - type: $it logs --timestamps web | wc -l
+    out: "0\n"
+    err: --timestamps
+    podman: {out: "2\n", err: "", why: "`logs`"}
   - type: $it ps -q | wc -l
     out: "1\n"
   - type: $it ps --format '{{.Names}}'
