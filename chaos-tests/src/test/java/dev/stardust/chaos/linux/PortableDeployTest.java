@@ -65,16 +65,23 @@ class PortableDeployTest {
         assertFalse(same.err().contains("restarted"), same::toString);
         assertEquals("disk\n", pair.shell("web", "cat /kept"));
 
-        Answer changed = deploy(vm("web", "128MiB") + vm("late", "96MiB")).ok();
-        assertTrue(changed.err().contains("web is restarted (memory) and keeps its disk\n"), changed::toString);
+        Answer changed = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n" + vm("late", "96MiB"))
+                .ok();
+        assertTrue(
+                changed.err().contains("web is restarted (diskSize, memory) and keeps its disk\n"), changed::toString);
         assertTrue(changed.err().contains("old is not in the file any more and stays as it is"), changed::toString);
         pair.awaitReady("web");
         assertEquals(128, pair.vm("web").path("memoryMib").asInt());
         assertEquals("disk\nvolume\n", pair.shell("web", "cat /kept /data/kept"));
+        long rootKib = Long.parseLong(
+                pair.shell("web", "df -k / | awk 'NR==2 {print $2}'").strip());
+        assertTrue(rootKib > 11 << 20, () -> "the root has " + rootKib + " KiB");
+        deploy(vm("web", "128MiB") + "    diskSize: 11GiB\n")
+                .refused(6, "cannot shrink a disk of VM web from 12288 MiB");
         assertTrue(Math.abs(began("old") - oldBegan) < 2_000, "the one left out runs on");
 
-        Answer fresh =
-                deploy(vm("web", "128MiB"), "--prune", "--fresh-disk", "web").ok();
+        Answer fresh = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n", "--prune", "--fresh-disk", "web")
+                .ok();
         assertTrue(fresh.err().contains("web is restarted (fresh disk); what it wrote is lost"), fresh::toString);
         assertEquals("stopped", pair.vm("old").path("state").asText());
         assertEquals("stopped", pair.vm("late").path("state").asText());
@@ -91,5 +98,43 @@ class PortableDeployTest {
         for (String vm : List.of("web", "old", "late")) {
             pair.cli().run("volume", "rm", vm + "-data").ok();
         }
+    }
+
+    private static Answer seeds(String command, int seed) throws Exception {
+        String text = "name: seeds\nvms: [{name: seed, memory: 32MiB, args: rate_mibs=0 seed=" + seed + "}]";
+        return pair.cli()
+                .run(
+                        command,
+                        Files.writeString(folder.resolve("seeds.yaml"), text).toString())
+                .ok();
+    }
+
+    private static void assertRuns(int seed, String revision) throws Exception {
+        assertEquals("rate_mibs=0 seed=" + seed, pair.vm("seed").path("args").asText());
+        String shown = pair.cli().run("deployment", "inspect", "seeds").ok().out();
+        assertTrue(shown.matches("(?s).*\nseed +" + revision + ".*"), shown);
+    }
+
+    @Test
+    void aRestoredVmIsOutOfDateUntilItBootsOrIsDeployed() throws Exception {
+        seeds("deploy", 1);
+        pair.cli().run("snapshot", "create", "seed", "--name", "seed-old").ok();
+        seeds("deploy", 2);
+        String[] restore = {"snapshot", "restore", "--forget", "seed", "seed-old"};
+
+        pair.cli().run(restore).ok();
+        assertRuns(1, "1 +out of date +kernel, args");
+        assertTrue(seeds("plan", 2).out().matches("(?s).*\nseed +restart .*"));
+        seeds("deploy", 2);
+        assertRuns(2, "2 +up to date");
+
+        pair.cli().run(restore).ok();
+        pair.cli().run("stop", "seed", "--time", "0").ok();
+        pair.cli().run("start", "seed").ok();
+        assertRuns(2, "2 +up to date");
+        assertTrue(seeds("plan", 2).out().matches("(?s).*\nseed +same .*"));
+
+        pair.cli().run("deployment", "rm", "--force", "seeds").ok();
+        pair.cli().run("snapshot", "rm", "seed-old").ok();
     }
 }

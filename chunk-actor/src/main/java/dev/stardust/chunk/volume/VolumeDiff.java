@@ -58,7 +58,7 @@ public final class VolumeDiff {
     }
 
     /** Adds the blocks of the chunks of one image that the other has not at the same place. */
-    private static void addDifferent(Manifest one, Manifest other, DirtyBlocks blocks) {
+    static void addDifferent(Manifest one, Manifest other, DirtyBlocks blocks) {
         for (int i = 0; one != null && i < one.count(); i++) {
             int k = other == null ? 0 : other.firstEndingAfter(one.offset(i));
             boolean same = other != null

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -154,6 +155,46 @@ class MachineDiskTest {
                 }
                 work.check();
             }
+        }
+    }
+
+    @Property(tries = 8, seed = "1")
+    void aDiskGrowsAndKeepsItsContentAlsoAfterACrash(@ForAll long seed, @ForAll boolean crashes) throws IOException {
+        try (Work work = new Work(seed)) {
+            for (int step = 0; step < 12; step++) {
+                switch (work.random.nextInt(6)) {
+                    case 0 -> work.disk.freeze();
+                    case 1 -> work.disk.rebase(work.seal());
+                    default -> work.write();
+                }
+            }
+            // After a cached boot the disk does not start from the manifest that grows.
+            byte[] other = work.began.clone();
+            Arrays.fill(other, 70_000, 90_000, (byte) 7);
+            Manifest image = new ImageImporter(work.store)
+                    .importImage(Files.write(work.folder.resolve("other"), other), (done, total) -> {})
+                    .manifest();
+            ChunkId larger = ManifestStore.write(image.sized(2L * other.length), work.store);
+            DiskLayers files = work.files();
+            assertThrows(
+                    IOException.class, () -> DiskRebase.onto(files, larger, work.store, work.store), "it is in use");
+            work.disk.close();
+
+            if (crashes) {
+                DiskRebase.prepare(files, larger, work.store, work.store);
+                Files.move(
+                        files.extents().resolveSibling("disk-0.extents.next"),
+                        files.extents(),
+                        StandardCopyOption.ATOMIC_MOVE);
+                DiskRebase.finish(files.extents(), files.delta());
+            } else {
+                DiskRebase.onto(files, larger, work.store, work.store);
+            }
+            assertEquals(new DiskLayers(files.extents(), files.delta(), 0, 0), work.files());
+            ChunkId smaller = ManifestStore.write(image, work.store);
+            assertThrows(IOException.class, () -> DiskRebase.onto(work.files(), smaller, work.store, work.store));
+            work.disk = work.open(work.files(), Use.WRITE);
+            assertArrayEquals(Arrays.copyOf(work.bytes, 2 * other.length), Disks.readAll(work.disk));
         }
     }
 

@@ -47,7 +47,7 @@ final class DeploymentCommand {
 
         @Override
         void show(PrintWriter out, Summary[] all) {
-            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION", "SURPLUS");
+            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION", "SURPLUS", "UP-TO-DATE", "STATUS");
             for (Summary one : all) {
                 int wanted = Objects.requireNonNullElse(one.wanted(), one.vms());
                 table.row(
@@ -55,13 +55,18 @@ final class DeploymentCommand {
                         one.running() + " of " + wanted,
                         one.memoryMib() + " MiB",
                         one.revision() == 0 ? "" : one.revision(),
-                        one.vms() > wanted ? one.vms() - wanted : "");
+                        one.vms() > wanted ? one.vms() - wanted : "",
+                        one.upToDate() == null ? "" : one.upToDate() + " of " + wanted,
+                        Objects.requireNonNullElse(one.status(), ""));
             }
             table.print(out);
         }
     }
 
-    @Command(name = "inspect", mixinStandardHelpOptions = true, description = "Shows a deployment's VMs and its file.")
+    @Command(
+            name = "inspect",
+            mixinStandardHelpOptions = true,
+            description = "Shows a deployment's VMs, the revision that each runs, and its file.")
     static final class Inspect extends OnOne<Details> {
         @Override
         Details ask(ApiClient client) {
@@ -72,6 +77,9 @@ final class DeploymentCommand {
         void show(PrintWriter out, Details details) {
             PsCommand.table(details.vms()).print(out);
             out.println();
+            if (details.summary() != null) {
+                showRevisions(out, details);
+            }
             out.println("# quota: " + Quota.words(details.quota()));
             details.history().stream().reduce((earlier, later) -> later).ifPresent(file -> {
                 out.println("# revision " + file.revision()
@@ -81,6 +89,25 @@ final class DeploymentCommand {
                         .map(Printable::of)
                         .forEach(out::println);
             });
+        }
+
+        private static void showRevisions(PrintWriter out, Details details) {
+            TextTable table = new TextTable("NAME", "REVISION", "STATUS", "NEXT BOOT CHANGES");
+            details.members()
+                    .forEach(member -> table.row(
+                            member.vm(),
+                            member.revision() == null ? "unknown" : member.revision(),
+                            member.state(),
+                            String.join(", ", member.differences())));
+            table.print(out);
+            out.println();
+            Summary summary = details.summary();
+            out.println("# up to date: " + summary.upToDate() + " of "
+                    + Objects.requireNonNullElse(summary.wanted(), summary.vms()));
+            if (summary.status() != null) {
+                out.println("# status: " + summary.status()
+                        + (details.failure() == null ? "" : ": " + Printable.of(details.failure())));
+            }
         }
     }
 

@@ -181,9 +181,9 @@ record Entries(Map<String, String> values, long revision) {
      * @param old whether it is of a backup, which cannot tell where a VM has ended
      */
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
-        Map<String, String> next = without(
-                        key -> old && isOf(key, List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS)))
-                .values;
+        List<Kind<?>> outdated =
+                List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS);
+        Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));

@@ -95,16 +95,58 @@ public final class Deployments {
      *
      * @param revision number of its present file; 0 if none is kept
      * @param wanted how many VMs that has, as it is scaled; {@code vms} are all that there are
+     * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
+     * @param status {@code updating}, {@code rolling back} or {@code halted}; missing if no deploy is unfinished
      */
-    public record Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
+    public record Summary(
+            String name,
+            int vms,
+            int running,
+            long memoryMib,
+            int revision,
+            Integer wanted,
+            Integer upToDate,
+            String status) {
+        /** A summary that does not compare revisions. */
+        public Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
+            this(name, vms, running, memoryMib, revision, wanted, null, null);
+        }
+
         /** As an older version tells it. */
         public Summary(String name, int vms, int running, long memoryMib, int revision) {
             this(name, vms, running, memoryMib, revision, null);
         }
     }
 
-    /** One with all about it. */
-    public record Details(String name, List<Vms.Vm> vms, List<Version> history, Limits quota) {}
+    /**
+     * One with all about it.
+     *
+     * @param summary its line of the list; missing of an older version
+     * @param failure why the last update rolls back or has halted; else missing
+     * @param members the revision of each VM; missing of an older version
+     */
+    public record Details(
+            String name,
+            List<Vms.Vm> vms,
+            List<Version> history,
+            Limits quota,
+            Summary summary,
+            String failure,
+            List<MemberRevision> members) {
+        /** Details that do not compare revisions. */
+        public Details(String name, List<Vms.Vm> vms, List<Version> history, Limits quota) {
+            this(name, vms, history, quota, null, null, null);
+        }
+    }
+
+    /**
+     * The revision that a VM of a deployment runs.
+     *
+     * @param revision missing if it is unknown
+     * @param state {@code up to date}, {@code out of date}, or {@code surplus} if the wanted revision does not have the VM
+     * @param differences the fields that change at the VM's next boot
+     */
+    public record MemberRevision(String vm, Integer revision, String state, List<String> differences) {}
 
     /**
      * A file of it.

@@ -21,9 +21,11 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
+import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.vm.catalog.CpuBaseline;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -43,6 +45,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -83,7 +86,7 @@ final class DeploymentRoutes {
         Revision revision = revision(file);
         return resolved(spec, spec.name(), "", null).thenCompose(wanted -> {
             DeploymentPlan plan = DeploymentPlan.of(
-                    wanted.picture(), spec.name(), wanted.vms(), options(spec, revision, null, Set.of()));
+                    wanted.picture(), spec.name(), wanted.vms(), options(spec, wanted, revision, null, Set.of()));
             Plan told = describe(wanted.picture(), spec.name(), plan.changes());
             if (!keeps) {
                 return CompletableFuture.completedStage(told);
@@ -120,11 +123,28 @@ final class DeploymentRoutes {
      * @param by who has asked; empty if the event of the request names the deployment
      */
     CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
+        return deploy(text, revision, plan, scaled, by, job, UnaryOperator.identity());
+    }
+
+    /** Deploys a file of the history again, to roll back or to scale. */
+    CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
+        return deploy(revision.text(), revision, null, scaled, "", job, Resolved::withoutShrinking);
+    }
+
+    private CompletionStage<Plan> deploy(
+            String text,
+            Revision revision,
+            String plan,
+            Set<String> scaled,
+            String by,
+            Job job,
+            UnaryOperator<Resolved> adjust) {
         DeploymentSpec spec = parse(revision.file(), text, revision.counts());
         EventLog events = node.get().keepers().events();
         events.add("deployment", spec.name(), revision.note() + " begins", by);
         return resolved(spec, spec.name(), "", null)
-                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, revision, plan, scaled), job))
+                .thenApply(adjust)
+                .thenCompose(wanted -> start(spec.name(), wanted, options(spec, wanted, revision, plan, scaled), job))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",
                         spec.name(),
@@ -156,8 +176,17 @@ final class DeploymentRoutes {
                 new HashSet<>(file.all("fresh-disk")));
     }
 
-    private static DeployOptions options(DeploymentSpec spec, Revision revision, String plan, Set<String> scaled) {
-        return new DeployOptions(revision.prune(), revision.freshDisks(), false, spec.update(), revision, plan, scaled);
+    private static DeployOptions options(
+            DeploymentSpec spec, Resolved wanted, Revision revision, String plan, Set<String> scaled) {
+        return new DeployOptions(
+                revision.prune(),
+                revision.freshDisks(),
+                false,
+                spec.update(),
+                revision,
+                plan,
+                scaled,
+                wanted.resizes());
     }
 
     private static Plan describe(Picture picture, String deployment, List<VmChange> changes) {
@@ -239,7 +268,19 @@ final class DeploymentRoutes {
     }
 
     /** VMs whose names were looked up in that picture. */
-    private record Resolved(Picture picture, List<VmEntry> vms) {}
+    private record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes) {
+        Resolved(Picture picture, List<VmEntry> vms) {
+            this(picture, vms, List.of());
+        }
+
+        /** Returns the same VMs for a rollback, which leaves a disk that has grown as large as it is. */
+        Resolved withoutShrinking() {
+            return new Resolved(
+                    picture,
+                    vms,
+                    resizes.stream().filter(resize -> resize.to() != null).toList());
+        }
+    }
 
     /** @param host the host that all are to be on, or empty; folders of a host are else of the one that is asked */
     private CompletionStage<Resolved> resolved(
@@ -251,30 +292,39 @@ final class DeploymentRoutes {
                         picture -> {
                             String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
                             String here = picture.hostName(member.identity().hostId());
-                            return new Resolved(
-                                    picture,
-                                    spec.vms().stream()
-                                            .map(vm -> CpuBaseline.over(vm, picture))
-                                            .map(vm -> VmEntry.of(
-                                                    vm,
-                                                    moment == null
-                                                            ? ResolvedSpec.of(vm, picture, disks)
-                                                            : moment.begin(vm),
-                                                    deployment,
-                                                    hostName.isEmpty()
-                                                                    && !vm.extras()
-                                                                            .folders()
-                                                                            .isEmpty()
-                                                            ? here
-                                                            : hostName))
-                                            .toList());
+                            List<VmEntry> entries = spec.vms().stream()
+                                    .map(vm -> CpuBaseline.over(vm, picture))
+                                    .map(vm -> VmEntry.of(
+                                            vm,
+                                            moment == null ? ResolvedSpec.of(vm, picture, disks) : moment.begin(vm),
+                                            deployment,
+                                            hostName.isEmpty()
+                                                            && !vm.extras()
+                                                                    .folders()
+                                                                    .isEmpty()
+                                                    ? here
+                                                    : hostName))
+                                    .toList();
+                            List<DiskResize> resizes =
+                                    deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);
+                            if (resizes.stream()
+                                    .anyMatch(resize -> resize.to() != null)) { // An older node would ignore it.
+                                picture.requireLevel(HostEntry.ROLLOUT_LEVEL);
+                            }
+                            return new Resolved(picture, entries, resizes);
                         },
                         member.blocking());
     }
 
     /** Has VMs that are run alone started, or made anew. */
     CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
-        return start("", new Resolved(picture, wanted), options, job);
+        if (!options.back() || !picture.allHaveLevel(HostEntry.ROLLOUT_LEVEL)) {
+            return start("", new Resolved(picture, wanted), options, job);
+        }
+        return CompletableFuture.supplyAsync(
+                        () -> wanted.stream().map(disks::atCurrentSize).toList(),
+                        node.get().blocking())
+                .thenCompose(sized -> start("", new Resolved(picture, sized), options, job));
     }
 
     private CompletionStage<Plan> start(String deployment, Resolved wanted, DeployOptions options, Job job) {
@@ -285,23 +335,38 @@ final class DeploymentRoutes {
                             wanted.picture(), deployment, decision.decided().changes());
                     job.partial(accepted);
                     AtomicReference<List<String>> news = new AtomicReference<>();
-                    return leader.follow(decision, progress -> {
-                                news.set(
-                                        progress.message().isEmpty()
-                                                ? null
-                                                : progress.message().lines().toList());
-                                job.partial(new Plan(
-                                        deployment,
-                                        accepted.changes(),
-                                        progress.done(),
-                                        progress.total(),
-                                        null,
-                                        null,
-                                        news.get()));
-                            })
+                    return leader.follow(
+                                    decision,
+                                    progress -> {
+                                        news.set(
+                                                progress.message().isEmpty()
+                                                        ? null
+                                                        : progress.message()
+                                                                .lines()
+                                                                .toList());
+                                        job.partial(new Plan(
+                                                deployment,
+                                                accepted.changes(),
+                                                progress.done(),
+                                                progress.total(),
+                                                null,
+                                                null,
+                                                news.get()));
+                                    },
+                                    () -> isStored(
+                                            deployment, decision.decided().id()))
                             .thenCompose(done -> vms.list())
                             .thenApply(all -> withVms(accepted, all, news.get()));
                 });
+    }
+
+    private boolean isStored(String deployment, String id) {
+        return node.get()
+                .catalog()
+                .now()
+                .find(Kind.ROLLOUTS, deployment)
+                .filter(rollout -> rollout.active() && rollout.id().equals(id))
+                .isPresent();
     }
 
     /** What became of the VMs of the file; with the last news, which no earlier state of the job had. */

@@ -9,19 +9,19 @@ import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Limits;
+import dev.stardust.ops.resource.Deployments.MemberRevision;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.spec.SpecException;
-import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.catalog.RolloutEntry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -70,56 +70,83 @@ final class HistoryRoutes {
             Picture picture = node.get().catalog().now();
             Map<String, List<Vm>> byName = Stream.of(all).collect(Collectors.groupingBy(Vm::deployment));
             return picture.all(Kind.DEPLOYMENTS).keySet().stream()
-                    .map(name -> {
-                        List<Vm> its = byName.getOrDefault(name, List.of());
-                        Integer size = Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class)
-                                .vms();
-                        NavigableMap<Integer, Revision> files = Revision.all(picture, name);
-                        Predicate<String> wanted = size != null && its.size() > size && !files.isEmpty()
-                                ? namedIn(files.lastEntry().getValue())
-                                : vm -> true;
-                        return new Summary(
-                                name,
-                                its.size(),
-                                (int) its.stream()
-                                        .filter(vm -> vm.state().equals("running") && wanted.test(vm.name()))
-                                        .count(),
-                                its.stream().mapToLong(Vm::memoryMib).sum(),
-                                files.isEmpty() ? 0 : files.lastKey(),
-                                size);
-                    })
+                    .map(name -> summary(picture, name, byName.getOrDefault(name, List.of())))
                     .toArray(Summary[]::new);
         });
     }
 
-    /** Takes all for its own if its text is not kept, or is read no more. */
-    private static Predicate<String> namedIn(Revision file) {
-        try {
-            return DeploymentSpec.parse(file.file(), file.text(), file.counts()).vms().stream()
-                    .map(VmSpec::name)
-                    .collect(Collectors.toSet())::contains;
-        } catch (ClusterException | SpecException e) {
-            return vm -> true;
-        }
+    private static Summary summary(Picture picture, String name, List<Vm> its) {
+        DeploymentStatus status = DeploymentStatus.of(picture, name);
+        Integer size = size(picture, name);
+        Predicate<String> isWanted = wanted(picture, name, its);
+        List<Vm> wanted = its.stream().filter(vm -> isWanted.test(vm.name())).toList();
+        NavigableMap<Integer, Revision> files = Revision.all(picture, name);
+        return new Summary(
+                name,
+                its.size(),
+                (int) wanted.stream().filter(vm -> vm.state().equals("running")).count(),
+                its.stream().mapToLong(Vm::memoryMib).sum(),
+                files.isEmpty() ? 0 : files.lastKey(),
+                size,
+                (int) wanted.stream()
+                        .flatMap(vm -> picture.find(Kind.VMS, vm.name()).stream())
+                        .filter(status::isUpToDate)
+                        .count(),
+                status.rollout() == null ? null : status.rollout().state().label());
+    }
+
+    private static Integer size(Picture picture, String name) {
+        return Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class).vms();
+    }
+
+    /** Accepts the VMs that the deployment's file has. The file is parsed only if there may be others. */
+    private static Predicate<String> wanted(Picture picture, String name, List<Vm> its) {
+        Integer size = size(picture, name);
+        NavigableMap<Integer, Revision> files = Revision.all(picture, name);
+        return size != null && its.size() > size && !files.isEmpty()
+                ? files.lastEntry().getValue().vmNames()
+                : vm -> true;
+    }
+
+    private static List<MemberRevision> members(Picture picture, String name, List<Vm> its) {
+        DeploymentStatus status = DeploymentStatus.of(picture, name);
+        Predicate<String> wanted = wanted(picture, name, its);
+        return its.stream()
+                .flatMap(vm -> picture.find(Kind.VMS, vm.name()).stream())
+                .map(vm -> new MemberRevision(
+                        vm.spec().name(),
+                        status.revisionOf(picture, vm),
+                        !wanted.test(vm.spec().name())
+                                ? "surplus"
+                                : status.isUpToDate(vm) ? "up to date" : "out of date",
+                        vm.outdated()))
+                .toList();
     }
 
     private CompletionStage<Deployments.Details> get(String name) {
         return vms.list().thenApply(all -> {
             Picture picture = node.get().catalog().now();
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
+            RolloutEntry rollout = picture.find(Kind.ROLLOUTS, name).orElse(null);
             List<Version> history = new ArrayList<>();
-            Revision.all(picture, name)
-                    .forEach((number, file) -> history.add(new Version(
-                            number,
-                            file.made(),
-                            file.note(),
-                            file.counts(),
-                            file.packed() == null ? null : file.text())));
+            Revision.all(picture, name).forEach((number, file) -> {
+                boolean unfinished = rollout != null && rollout.active() && rollout.revision() == number;
+                history.add(new Version(
+                        number,
+                        file.made(),
+                        file.note() + (unfinished ? ", " + rollout.state().label() : ""),
+                        file.counts(),
+                        file.packed() == null ? null : file.text()));
+            });
+            List<Vm> its = of(name, all);
             return new Deployments.Details(
                     name,
-                    of(name, all),
+                    its,
                     history,
-                    limits(picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0))));
+                    limits(picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0))),
+                    summary(picture, name, its),
+                    rollout == null ? null : rollout.failure(),
+                    members(picture, name, its));
         });
     }
 
@@ -183,13 +210,8 @@ final class HistoryRoutes {
 
     private CompletionStage<Plan> again(
             Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
-        return deployments.deploy(
-                file.text(),
-                Revision.of(file.file(), file.text(), counts, note, true, Set.of()),
-                null,
-                scaled,
-                "",
-                job);
+        return deployments.deployAgain(
+                Revision.of(file.file(), file.text(), counts, note, true, Set.of()), scaled, job);
     }
 
     private CompletionStage<Limits> limit(String name, Limits wanted) {
@@ -239,10 +261,15 @@ final class HistoryRoutes {
                         throw new ClusterException(ErrorCode.CONFLICT, name + " was deployed again meanwhile");
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
+                    then.add(Kind.ROLLOUTS.delete(name));
+                    DeploymentStatus.stepKeys(picture, name).forEach(key -> then.add(Kind.ROLLOUT_STEPS.delete(key)));
                     Revision.all(picture, name)
                             .keySet()
                             .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
-                    return new Change<>(List.of(picture.unchanged(Kind.DEPLOYMENTS, name)), then, new Named(name));
+                    return new Change<>(
+                            List.of(picture.unchanged(Kind.DEPLOYMENTS, name), picture.unchanged(Kind.ROLLOUTS, name)),
+                            then,
+                            new Named(name));
                 }));
     }
 }

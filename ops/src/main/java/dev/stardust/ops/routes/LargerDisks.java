@@ -4,9 +4,20 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.actor.DiskResize;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VmSpec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
@@ -31,6 +42,72 @@ final class LargerDisks implements ResolvedSpec.Sizes {
         }
         return known.computeIfAbsent(
                 new Wanted(manifest, sizeBytes, node.get().store().epoch()), this::make);
+    }
+
+    /**
+     * Returns the disks of existing VMs whose size differs from a size that the file states. Blocks.
+     *
+     * @param wanted the file's VMs with their names looked up, in the order of {@code file}
+     */
+    List<DiskResize> resizes(Picture picture, DeploymentSpec file, List<VmEntry> wanted) {
+        Set<DiskResize> resizes = new LinkedHashSet<>();
+        Map<String, Long> sizes = new HashMap<>();
+        for (int n = 0; n < wanted.size(); n++) {
+            VmSpec said = file.vms().get(n);
+            VmEntry there = picture.vms().get(said.name());
+            if (there == null || !there.deployment().equals(file.name())) {
+                continue;
+            }
+            for (ResolvedSpec has : List.of(there.spec(), there.asMade().spec())) {
+                for (int i = 0; i < Math.min(has.disks().size(), said.disks().size()); i++) {
+                    Integer mib = said.disks().get(i).sizeMib();
+                    String from = has.disks().get(i).manifest();
+                    String to = wanted.get(n).spec().disks().get(i).manifest();
+                    if (mib == null || from.equals(to)) {
+                        continue;
+                    }
+                    long bytes = (long) mib << 20;
+                    long hasBytes = sizes.computeIfAbsent(from, this::sizeBytes);
+                    if (bytes != hasBytes) {
+                        long hasMib = (hasBytes + (1 << 20) - 1) >> 20;
+                        resizes.add(
+                                new DiskResize(from, hasMib, to, mib, bytes > hasBytes ? larger(from, bytes) : null));
+                    }
+                }
+            }
+        }
+        return List.copyOf(resizes);
+    }
+
+    /** Returns a restored VM of a deployment with the disk sizes of its revision, at its next boot if it resumes memory. Blocks. */
+    VmEntry atCurrentSize(VmEntry restored) {
+        if (restored.first() == null || restored.revision() == null) {
+            return restored;
+        }
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(restored.spec().disks());
+        for (int i = 0; i < Math.min(disks.size(), restored.first().disks().size()); i++) {
+            ResolvedSpec.Disk has = disks.get(i);
+            ResolvedSpec.Disk wanted = restored.first().disks().get(i);
+            long bytes = wanted.image() == null ? 0 : sizeBytes(wanted.manifest());
+            if (bytes > 0 && bytes > sizeBytes(has.manifest())) {
+                disks.set(i, has.savedAs(larger(has.manifest(), bytes)));
+            }
+        }
+        if (disks.equals(restored.spec().disks())) {
+            return restored;
+        }
+        VmEntry growing = restored.running(restored.revision().growing(disks));
+        return restored.spec().base() == null ? growing.updated() : growing;
+    }
+
+    private long sizeBytes(String manifest) {
+        try {
+            return ManifestStore.read(
+                            ChunkId.ofHex(manifest), node.get().chunks().tier())
+                    .sizeBytes();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read the size of a VM's disk: " + e.getMessage(), e);
+        }
     }
 
     private String make(Wanted wanted) {

@@ -23,12 +23,18 @@ public record Deploy(String deployment, byte[] packedVms, DeployOptions options,
 
     @Override
     public WishPlan plan(Picture picture) {
+        return plan(picture, newId());
+    }
+
+    @Override
+    public WishPlan plan(Picture picture, String id) {
         DeploymentPlan plan = DeploymentPlan.of(picture, deployment, Packed.open(packedVms), options);
+        Rollout rollout = plan.rollout(id);
         return new WishPlan(
                 plan.changes().stream().map(VmChange::vm).collect(Collectors.toSet()),
                 plan.changes(),
-                plan.change(),
-                (catalog, hosts, progress) -> new Deployment(catalog, hosts, plan, progress).run());
+                plan.change(rollout),
+                (catalog, hosts, progress) -> new Deployment(catalog, hosts, rollout, progress).run());
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.actor;
 
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.Update;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -15,6 +16,7 @@ import java.util.TreeSet;
  * @param revision the file, for the deployment's history; or null
  * @param plan the {@link DeploymentPlan#id} of what alone may be done, or null
  * @param scaled entries of the file whose VMs alone are started or stopped, while none is changed; empty for a whole deployment
+ * @param resizes the disks whose size differs from the file's
  */
 public record DeployOptions(
         boolean prune,
@@ -23,9 +25,22 @@ public record DeployOptions(
         Update update,
         Revision revision,
         String plan,
-        Set<String> scaled) {
+        Set<String> scaled,
+        List<DiskResize> resizes) {
     /** Nothing is stopped and nothing is lost. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
+
+    /** Options that resize no disk. */
+    public DeployOptions(
+            boolean prune,
+            Set<String> freshDisks,
+            boolean back,
+            Update update,
+            Revision revision,
+            String plan,
+            Set<String> scaled) {
+        this(prune, freshDisks, back, update, revision, plan, scaled, List.of());
+    }
 
     /** Of no file in particular. */
     public DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {
@@ -45,6 +60,7 @@ public record DeployOptions(
     public DeployOptions {
         freshDisks = new TreeSet<>(freshDisks);
         scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // What an older version tells.
+        resizes = resizes == null ? List.of() : List.copyOf(resizes);
     }
 
     boolean reaches(String vm) {

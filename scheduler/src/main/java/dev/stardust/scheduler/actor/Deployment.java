@@ -1,34 +1,45 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.stream.Stream;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.Order;
+import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sees one deployment through that the registry has: a thin shell around {@link DeploymentSteps}. */
+/** Executes one {@link Rollout} on the leader: a thin shell around {@link DeploymentSteps}. */
 final class Deployment {
     private static final Logger LOG = LoggerFactory.getLogger(Deployment.class);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
@@ -36,88 +47,211 @@ final class Deployment {
     /** What each VM more on a host may take: they share its processors. */
     private static final Duration START_TIMEOUT_EACH = Duration.ofSeconds(10);
 
+    /** How long a VM may stay busy with a failover or with a request of an earlier leader. */
+    private static final Duration SETTLE_TIMEOUT = Duration.ofMinutes(1);
+
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration WATCH_EVERY = Duration.ofMillis(300);
 
+    /** The rollout stays in the registry, and the leader resumes it. */
+    private static final class HandedOver extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        HandedOver(Throwable cause) {
+            super("the leader resumes the deployment", cause);
+        }
+    }
+
+    /** A host died, restarted or lost the VM while a request to it was open. */
+    private static final class HostGone extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        HostGone(String host) {
+            super("its host " + host + " went away");
+        }
+    }
+
     private final Catalog catalog;
     private final HostDesk hosts;
-    private final DeploymentPlan plan;
+    private final Rollout rollout;
+    private final OptionalLong term;
     private final Consumer<Scheduler.Progress> progress;
     private final DeploymentSteps steps;
     private final Duration startTimeout;
     private final CompletableFuture<Void> over = new CompletableFuture<>();
 
-    Deployment(Catalog catalog, HostDesk hosts, DeploymentPlan plan, Consumer<Scheduler.Progress> progress) {
+    /** The VMs whose host may have received their change. */
+    private final Set<String> sent = ConcurrentHashMap.newKeySet();
+
+    private boolean rollbackStored;
+
+    Deployment(Catalog catalog, HostDesk hosts, Rollout rollout, Consumer<Scheduler.Progress> progress) {
         this.catalog = catalog;
         this.hosts = hosts;
-        this.plan = plan;
+        this.rollout = rollout;
+        this.term = catalog.leaderTerm();
         this.progress = progress;
-        this.steps = new DeploymentSteps(plan.steps(), plan.update());
+        this.steps = new DeploymentSteps(rollout.steps(), rollout.update());
         this.startTimeout = START_TIMEOUT
-                .plus(START_TIMEOUT_EACH.multipliedBy(plan.steps().size()))
-                .plusSeconds(plan.steps().stream()
+                .plus(START_TIMEOUT_EACH.multipliedBy(rollout.steps().size()))
+                .plusSeconds(rollout.steps().stream()
                         .filter(step -> step.before() != null)
                         .mapToInt(step -> step.before().spec().patienceS())
                         .max()
                         .orElse(0));
     }
 
+    /** Whether {@link #run} ended with {@code failure} because this node could not continue a rollout that is still stored. */
+    static boolean isHandedOver(Throwable failure) {
+        return Causes.of(failure) instanceof HandedOver;
+    }
+
     CompletionStage<Void> run() {
-        go(steps.begin());
+        List<Step> reached =
+                rollout.steps().stream().filter(rollout::wasReached).toList();
+        reached.forEach(step -> sent.add(step.vm()));
+        // VMs that are not restarted need not wait for their turn.
+        Stream<Step> unchanged = rollout.steps().stream()
+                .filter(step -> rollout.failure().isEmpty() && step.change().kind() != VmChange.Kind.RESTART && rollout.isDeferred(step));
+        after(each(unchanged, this::putForward), () -> go(
+                rollout.isResumed() ? steps.resume(reached, rollout.failure().orElse(null)) : steps.begin()));
         return over;
     }
 
+    private static CompletionStage<Void> each(Stream<Step> steps, Function<Step, CompletionStage<Void>> work) {
+        return CompletableFuture.allOf(steps.map(step -> work.apply(step).toCompletableFuture()).toArray(CompletableFuture[]::new));
+    }
+
+    /** Continues once {@code written} is in the registry. A stored rollout must not act on what the next leader cannot know. */
+    private void after(CompletionStage<?> written, Runnable next) {
+        written.whenComplete((done, failure) -> {
+            if (failure != null && rollout.isStored()) {
+                abandon(failure);
+            } else {
+                next.run();
+            }
+        });
+    }
+
+    private void abandon(Throwable failure) {
+        LOG.info("deployment {} stops here: {}", rollout.deployment(), Causes.text(failure));
+        over.completeExceptionally(rollout.isCancelled(catalog.now()) ? cancelled() : new HandedOver(failure));
+    }
+
+    private ClusterException cancelled() {
+        return new ClusterException(
+                ErrorCode.CONFLICT, "deployment " + rollout.deployment() + " was removed during the deploy");
+    }
+
+    /** Fails unless this node still has to execute the rollout. */
+    private Picture owned(Picture picture) {
+        if (rollout.isStored() && (term.isEmpty() || !term.equals(catalog.leaderTerm()))) {
+            throw new HandedOver(null);
+        }
+        if (rollout.isCancelled(picture)) {
+            throw cancelled();
+        }
+        return picture;
+    }
+
+    private CompletionStage<Void> write(String what, Function<Picture, Change<Void>> decide) {
+        return catalog.change(what, picture -> {
+            Change<Void> change = decide.apply(owned(picture));
+            List<Compare> when = new ArrayList<>(change.when());
+            if (rollout.isStored()) {
+                when.add(new Compare.InTerm(term.orElseThrow()));
+                when.add(picture.unchanged(Kind.ROLLOUTS, rollout.deployment()));
+            }
+            return new Change<>(when, change.then(), null);
+        });
+    }
+
     private synchronized void go(List<Order> orders) {
+        if (over.isDone()) {
+            return;
+        }
+        if (steps.reverting() && !rollbackStored) {
+            rollbackStored = true;
+            String why = steps.firstFailure();
+            after(write("starting a rollback", picture -> rollout.beginRollback(why)), () -> go(orders));
+            return;
+        }
         if (steps.undoing()) {
             undo().whenComplete((done, failure) -> undone(failure));
             return;
         }
         progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.news()));
         if (steps.ended()) {
-            if (steps.code() == null) {
-                over.complete(null);
-            } else {
-                over.completeExceptionally(new ClusterException(steps.code(), steps.message()));
-            }
+            after(finish(), this::end);
         }
         for (Order order : orders) {
-            gated(order)
-                    .whenComplete((reply, failure) -> answered(
-                            order,
-                            failure == null
-                                    ? reply
-                                    : HostDesk.failed(order.step().vm(), failure)));
+            // Asynchronous, because a long row of steps that are done already would overflow the stack.
+            gated(order).whenCompleteAsync((reply, failure) -> answered(order, reply, failure));
         }
     }
 
-    private synchronized void answered(Order order, VmReply reply) {
-        boolean refused = reply.code() == ErrorCode.CONFLICT || reply.code() == ErrorCode.REFUSED;
-        if (refused && order.step().change().kind() == VmChange.Kind.RESTART) {
-            var unused = catalog.change("taking a change back", order.step()::takeBack);
+    private CompletionStage<Void> finish() {
+        if (steps.halted()) {
+            String why = steps.firstFailure();
+            return write("halting an update", picture -> rollout.halt(picture, why));
         }
+        return rollout.isStored() ? write("ending a deploy", rollout::finish) : CompletableFuture.completedStage(null);
+    }
+
+    private synchronized void end() {
+        if (steps.code() == null) {
+            over.complete(null);
+        } else {
+            over.completeExceptionally(new ClusterException(steps.code(), steps.message()));
+        }
+    }
+
+    private void answered(Order order, VmReply answer, Throwable failure) {
+        if (isHandedOver(failure)) {
+            abandon(failure);
+            return;
+        }
+        Step step = order.step();
+        VmReply reply = failure == null ? answer : HostDesk.failed(step.vm(), failure);
+        boolean refused = !reply.ok()
+                && order.verb() == DeploymentSteps.Verb.RUN_AS
+                && step.change().kind() == VmChange.Kind.RESTART
+                && !sent.contains(step.vm());
+        after(refused ? takeBack(step) : CompletableFuture.completedStage(null), () -> next(order, reply));
+    }
+
+    private synchronized void next(Order order, VmReply reply) {
         go(steps.answered(order, reply));
     }
 
     /** Under an update a VM that was started counts once it is well. */
     private CompletionStage<VmReply> gated(Order order) {
         Step step = order.step();
-        if (plan.update() == null
+        if (rollout.update() == null
                 || (order.verb() != DeploymentSteps.Verb.START && order.verb() != DeploymentSteps.Verb.RUN_AS)) {
             return carryOut(order);
+        }
+        if (rollout.wasHealthy(step)) {
+            return done(step);
         }
         return look(step).thenCompose(before -> carryOut(order)
                 .thenCompose(reply -> look(step).thenCompose(after -> {
                     boolean untouched = step.change().kind() == VmChange.Kind.SAME
                             && before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
-                    return !reply.ok() || untouched
-                            ? CompletableFuture.completedStage(reply)
-                            : watch(
-                                    step,
-                                    new HealthGate(plan.update(), step.entry().spec(), nowMs()));
+                    return !reply.ok() || untouched ? CompletableFuture.completedStage(reply) : healthy(step);
                 })));
     }
 
+    private CompletionStage<VmReply> healthy(Step step) {
+        return watch(step, new HealthGate(rollout.update(), step.entry().spec(), nowMs()))
+                .thenCompose(reply -> reply.ok()
+                        ? write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
+                                .thenApply(done -> reply)
+                        : CompletableFuture.completedStage(reply));
+    }
+
     private CompletionStage<VmReply> watch(Step step, HealthGate gate) {
+        owned(catalog.now());
         return look(step).thenCompose(view -> gate.sees(view.orElse(null), nowMs())
                 .map(CompletableFuture::completedStage)
                 .orElseGet(() -> Hosts.later(WATCH_EVERY, () -> watch(step, gate))));
@@ -132,57 +266,153 @@ final class Deployment {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
     }
 
+    private static CompletionStage<VmReply> done(Step step) {
+        return CompletableFuture.completedStage(VmReply.done(step.vm()));
+    }
+
     private CompletionStage<VmReply> carryOut(Order order) {
         Step step = order.step();
         return switch (order.verb()) {
-            case START -> start(step);
+            case START -> rollout.isResumed() ? new Run(step, false).attempt() : start(step, catalog.now());
             case BACK ->
-                catalog.change("taking a change back", step::takeBack)
-                        .thenCompose(back -> where(step, place -> runAs(step, step.before(), false, place)));
+                sent.contains(step.vm())
+                        ? takeBack(step).thenCompose(written -> new Run(step, true).attempt())
+                        : takeBack(step).thenCompose(written -> done(step));
             case REMOVE -> act(step.vm(), step.place(), HostActor.Verb.REMOVE);
             case STOP ->
-                where(step, place -> act(step.vm(), place, HostActor.Verb.END))
+                where(step, picture -> act(step.vm(), picture.placed(step.vm()), HostActor.Verb.END))
                         .thenApply(reply -> reply.code() == ErrorCode.NOT_FOUND ? VmReply.done(step.vm()) : reply);
             case RUN_AS ->
-                where(step, place -> written(step).thenCompose(done -> runAs(step, place)))
-                        .thenCompose(reply -> {
-                            boolean absent = reply.code() == ErrorCode.NOT_FOUND;
-                            // It has moved, or was never started since the node died that led its first deployment.
-                            return absent
-                                    ? where(
-                                            step,
-                                            place -> place.equals(step.place()) ? startAnew(step) : runAs(step, place))
-                                    : CompletableFuture.completedFuture(reply);
-                        });
+                step.change().kind() == VmChange.Kind.RESTART && rollout.isDeferred(step)
+                        ? where(step, picture -> putForward(step)
+                                .thenCompose(written -> new Run(step, false).attempt()))
+                        : new Run(step, false).attempt();
         };
     }
 
-    private CompletionStage<?> written(Step step) {
-        return plan.waitsItsTurn(step)
-                ? catalog.change("changing " + step.vm(), step::putForward)
-                : CompletableFuture.completedStage(null);
+    private CompletionStage<Void> putForward(Step step) {
+        return write("changing " + step.vm(), picture -> rollout.putForward(picture, step));
     }
 
-    private CompletionStage<VmReply> start(Step step) {
-        return hosts.tell(
-                step.place().host(),
-                step.vm(),
-                startTimeout,
-                told -> new HostActor.StartVm(
-                        step.vm(), step.entry().spec(), step.place().epoch(), told));
+    private CompletionStage<Void> takeBack(Step step) {
+        return write("taking a change back", picture -> rollout.takeBack(picture, step, sent.contains(step.vm())));
     }
 
-    private CompletionStage<VmReply> runAs(Step step, Placement place) {
-        return runAs(step, step.entry(), step.change().freshDisk(), place);
+    /** Makes a VM run as its entry in the registry says, and follows the VM to another host if it fails over. */
+    private final class Run {
+        private final Step step;
+        private final boolean back;
+
+        /** Whether the VM may be busy with a failover or with the same request of an earlier leader. */
+        private boolean repeated;
+
+        private long settledByMs;
+
+        Run(Step step, boolean back) {
+            this.step = step;
+            this.back = back;
+            if (rollout.isResumed()) {
+                repeat();
+            }
+        }
+
+        private void repeat() {
+            repeated = true;
+            settledByMs = nowMs()
+                    + SETTLE_TIMEOUT
+                            .plusSeconds(step.entry().spec().patienceS())
+                            .toMillis();
+        }
+
+        CompletionStage<VmReply> attempt() {
+            return where(step, picture -> {
+                boolean moved = !picture.placed(step.vm()).equals(step.place());
+                if (moved && settledByMs == 0) {
+                    settledByMs = nowMs() + SETTLE_TIMEOUT.toMillis();
+                }
+                boolean first = step.change().kind() == VmChange.Kind.RESTART && sent.add(step.vm());
+                return ask(step, picture, told -> request(picture.vms().get(step.vm()), moved, told))
+                        .handle((reply, failure) -> {
+                            if (failure != null) {
+                                return unanswered(picture, failure);
+                            }
+                            if (reply.ok() || reply.code() == ErrorCode.INTERNAL) {
+                                return confirmed(picture, reply); // The host has the spec, also if the start failed.
+                            }
+                            if (reply.code() == ErrorCode.NOT_FOUND && !moved) {
+                                // It was never started: the node died that led its first deployment.
+                                return startAnew(step, picture).thenCompose(started -> confirmed(picture, started));
+                            }
+                            if (first) {
+                                sent.remove(step.vm());
+                            }
+                            return retry(() -> CompletableFuture.completedStage(reply));
+                        })
+                        .thenCompose(stage -> stage);
+            });
+        }
+
+        /** A repeated request restarts the VM again only if no host has taken the first. A single VM has no record of that. */
+        private HostActor.Command request(VmEntry entry, boolean moved, ActorRef<VmReply> told) {
+            boolean due = !repeated || entry.awaitsHost() || (entry.deployment().isEmpty() && !moved);
+            return new HostActor.RunAs(
+                    step.vm(),
+                    entry.spec(),
+                    due && !back && step.change().freshDisk(),
+                    due && step.change().differences().contains(DeploymentPlan.RESTART),
+                    told);
+        }
+
+        private CompletionStage<VmReply> unanswered(Picture asked, Throwable failure) {
+            boolean hostGone = Causes.of(failure) instanceof HostGone;
+            // A dead host is unreachable for a while before its lease ends.
+            if (hostGone || (!repeated && asked.vms().get(step.vm()).failsOver())) {
+                repeat();
+            }
+            return retry(() -> CompletableFuture.failedStage(failure));
+        }
+
+        private CompletionStage<VmReply> retry(Supplier<CompletionStage<VmReply>> otherwise) {
+            return settledByMs != 0 && nowMs() < settledByMs
+                    ? Hosts.later(WATCH_EVERY, this::attempt)
+                    : otherwise.get();
+        }
+
+        private CompletionStage<VmReply> confirmed(Picture asked, VmReply reply) {
+            return asked.vms().get(step.vm()).awaitsHost()
+                    ? write("confirming a change", picture -> rollout.confirm(picture, step))
+                            .thenApply(done -> reply)
+                    : CompletableFuture.completedStage(reply);
+        }
     }
 
-    private CompletionStage<VmReply> runAs(Step step, VmEntry entry, boolean freshDisks, Placement place) {
-        boolean anew = step.change().differences().contains(DeploymentPlan.RESTART);
-        return hosts.tell(
-                place.host(),
-                step.vm(),
-                startTimeout,
-                told -> new HostActor.RunAs(step.vm(), entry.spec(), freshDisks, anew, told));
+    /** Asks the VM's host. Fails with {@link HostGone} as soon as that host can no longer answer. */
+    private CompletionStage<VmReply> ask(
+            Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
+        String host = picture.placements().getOrDefault(step.vm(), step.place()).host();
+        CompletableFuture<VmReply> reply =
+                hosts.ask(host, startTimeout, "VM " + step.vm(), message).toCompletableFuture();
+        failWithHost(picture, host, reply);
+        return reply;
+    }
+
+    private void failWithHost(Picture asked, String host, CompletableFuture<VmReply> reply) {
+        if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
+            reply.completeExceptionally(new HostGone(asked.hostName(host)));
+        } else if (!reply.isDone()) {
+            CompletableFuture.delayedExecutor(WATCH_EVERY.toMillis(), TimeUnit.MILLISECONDS)
+                    .execute(() -> failWithHost(asked, host, reply));
+        }
+    }
+
+    private CompletionStage<VmReply> start(Step step, Picture picture) {
+        VmEntry entry = step.in(picture).orElse(step.entry());
+        return ask(
+                        step,
+                        picture,
+                        told -> new HostActor.StartVm(
+                                step.vm(), entry.spec(), step.place().epoch(), told))
+                .exceptionally(failure -> HostDesk.failed(step.vm(), failure));
     }
 
     private CompletionStage<VmReply> act(String vm, Placement place, HostActor.Verb verb) {
@@ -191,8 +421,8 @@ final class Deployment {
     }
 
     /** Somebody may remove a VM at the moment at which it is started anew. */
-    private CompletionStage<VmReply> startAnew(Step step) {
-        return start(step).thenCompose(reply -> catalog.current().thenCompose(picture -> {
+    private CompletionStage<VmReply> startAnew(Step step, Picture asked) {
+        return start(step, asked).thenCompose(reply -> catalog.current().thenCompose(picture -> {
             boolean wanted = picture.placements().containsKey(step.vm());
             return !reply.ok() || wanted
                     ? CompletableFuture.completedFuture(reply)
@@ -201,22 +431,28 @@ final class Deployment {
     }
 
     /** VMs that were there may have been moved or removed, and hosts have stopped, since it was planned. */
-    private CompletionStage<VmReply> where(Step step, Function<Placement, CompletionStage<VmReply>> then) {
-        return catalog.current().thenCompose(picture -> {
+    private CompletionStage<VmReply> where(Step step, Function<Picture, CompletionStage<VmReply>> then) {
+        return catalog.current().thenApply(this::owned).thenCompose(picture -> {
             Placement place = picture.placements().get(step.vm());
-            HostState state = place == null ? null : picture.stateOf(place.host());
-            if (place == null || (step.change().kind() == VmChange.Kind.SAME && isAway(picture, step.vm(), state))) {
-                return CompletableFuture.completedFuture(VmReply.done(step.vm()));
+            if (place == null || step.in(picture).isEmpty()) {
+                return done(step);
             }
-            if (state != HostState.ALIVE) {
-                return CompletableFuture.completedFuture(VmReply.failed(
-                        step.vm(),
-                        ErrorCode.REFUSED,
-                        "its host " + picture.hostName(place.host()) + " " + state.words()
-                                + ": start that, or give the VM up by 'stardust rm --force " + step.vm()
-                                + "' and deploy again"));
+            HostState state = picture.stateOf(place.host());
+            if (step.change().kind() == VmChange.Kind.SAME && isAway(picture, step.vm(), state)) {
+                return done(step);
             }
-            return then.apply(place);
+            if (state == HostState.ALIVE) {
+                return then.apply(picture);
+            }
+            if (isFailingOver(picture, step.vm())) {
+                return Hosts.later(WATCH_EVERY, () -> where(step, then));
+            }
+            return CompletableFuture.completedFuture(VmReply.failed(
+                    step.vm(),
+                    ErrorCode.REFUSED,
+                    "its host " + picture.hostName(place.host()) + " " + state.words()
+                            + ": start that, or give the VM up by 'stardust rm --force " + step.vm()
+                            + "' and deploy again"));
         });
     }
 
@@ -225,24 +461,29 @@ final class Deployment {
         return state == HostState.STOPPED || picture.goingTo(vm).isPresent();
     }
 
+    private static boolean isFailingOver(Picture picture, String vm) {
+        return FailoverPlan.of(picture, Instant.now()).stream()
+                .anyMatch(step -> step.vm().equals(vm) && !step.to().isEmpty());
+    }
+
     /** A host that did not answer finds out by itself, when it reads the registry, that it has no such VM. */
     private CompletionStage<Void> undo() {
-        List<CompletableFuture<?>> undone = new ArrayList<>();
         Optional<String> why = steps.rolledBackFor();
-        undone.add(catalog.change("taking new VMs back", picture -> why.map(plan::rollBack)
-                        .orElseGet(plan::undo))
-                .thenCompose(done -> dropCopiedVolumes())
-                .toCompletableFuture());
-        for (Step step : plan.rewritten()) {
-            undone.add(catalog.change("taking a change back", step::takeBack).toCompletableFuture());
-        }
-        return CompletableFuture.allOf(undone.toArray(CompletableFuture[]::new));
+        // A rolling update has taken back the VMs that it reached, and has not written the others.
+        Stream<Step> written = rollout.rewritten().stream()
+                .filter(step -> step.change().kind() != VmChange.Kind.RESTART || !rollout.isDeferred(step));
+        return each(written, this::takeBack).thenCompose(done -> why.isEmpty()
+                ? write("taking new VMs back", rollout::undo)
+                : write("rolling back", picture -> rollout.rollBack(picture, why.get()))
+                        .thenCompose(back -> each(
+                                rollout.renumberedLater().stream(),
+                                step -> write("rolling back " + step.vm(), picture -> rollout.renumber(picture, step)))));
     }
 
     /** Those that new VMs brought from a snapshot: they would be in the way of the next try. */
     private CompletionStage<?> dropCopiedVolumes() {
         CompletionStage<?> all = CompletableFuture.completedStage(null);
-        for (Step step : plan.steps()) {
+        for (Step step : rollout.steps()) {
             for (VolumeMount volume : step.entry().spec().extras().volumes()) {
                 if (step.before() == null && volume.content() != null && !volume.readOnly()) {
                     all = all.thenCompose(before -> VolumeRemoval.remove(catalog, hosts, volume.name()));
@@ -252,11 +493,21 @@ final class Deployment {
         return all;
     }
 
-    private synchronized void undone(Throwable failure) {
+    private void undone(Throwable failure) {
+        if (failure != null && rollout.isStored()) {
+            abandon(failure);
+            return;
+        }
+        CompletionStage<?> dropped = failure == null ? dropCopiedVolumes() : CompletableFuture.failedStage(failure);
+        dropped.whenComplete((done, left) -> endUndone(left));
+    }
+
+    private synchronized void endUndone(Throwable failure) {
         if (failure != null) {
             LOG.warn("what was deployed in vain is still written down: {}", Causes.text(failure));
         }
         steps.undone(failure == null);
-        go(List.of());
+        progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.news()));
+        end();
     }
 }

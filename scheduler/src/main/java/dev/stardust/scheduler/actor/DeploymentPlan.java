@@ -18,16 +18,17 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
-import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -40,12 +41,6 @@ import java.util.stream.Collectors;
 public final class DeploymentPlan {
     /** The epoch of a VM's first placement. */
     private static final long FIRST_EPOCH = 1;
-
-    /** The wire version from which on a host makes something else of a VM that it has. */
-    private static final int CHANGES_VMS = 2;
-
-    /** So many files of a deployment are kept. */
-    private static final int REVISIONS = 10;
 
     private static final int ID_DIGITS = 12;
 
@@ -69,29 +64,23 @@ public final class DeploymentPlan {
             return before == null ? entry.spec().withId(null) : entry.spec();
         }
 
-        private boolean rewrites() {
+        boolean rewrites() {
             return before != null && !Kind.VMS.write(before).equals(Kind.VMS.write(entry));
         }
 
-        /** Writes down what it was before, if it is still where it was. */
-        Change<Boolean> takeBack(Picture now) {
-            boolean there = place.equals(now.placements().get(vm()));
-            return new Change<>(
-                    List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(before) : List.of(), there);
+        /** Returns the VM's entry in {@code now}; empty if the VM was removed, even if another has its name. */
+        Optional<VmEntry> in(Picture now) {
+            return now.find(Kind.VMS, vm())
+                    .filter(there -> there.spec().isSameVm(entry.spec())
+                            && there.deployment().equals(entry.deployment()));
         }
 
-        /** Writes down what it is to be, if it is still there. */
-        Change<Boolean> putForward(Picture now) {
-            boolean there = now.placements().containsKey(vm());
-            return new Change<>(
-                    List.of(now.unchanged(Kind.PLACEMENTS, vm())), there ? writing(entry) : List.of(), there);
-        }
-
-        /** A guard holds only for the worker that it was written for. */
-        private List<Op> writing(VmEntry next) {
-            return before != null && before.failsOver() != entry.failsOver()
-                    ? List.of(Kind.VMS.put(vm(), next), Kind.GUARDS.delete(vm()))
-                    : List.of(Kind.VMS.put(vm(), next));
+        /** Replaces an entry, or none if {@code old} is null. A guard holds only for the worker that it was written for. */
+        static List<Op> writing(VmEntry old, VmEntry next) {
+            String vm = next.spec().name();
+            return old != null && old.failsOver() != next.failsOver()
+                    ? List.of(Kind.VMS.put(vm, next), Kind.GUARDS.delete(vm))
+                    : List.of(Kind.VMS.put(vm, next));
         }
     }
 
@@ -99,13 +88,23 @@ public final class DeploymentPlan {
     private final String deployment;
     private final DeployOptions options;
     private final VolumePlan volumes;
+    private final VmSteps vms;
     private final List<Step> steps = new ArrayList<>();
+
+    /** The deployment's last revision before this plan, or 0. */
+    private final int previous;
+
+    /** The revision that this plan deploys. */
+    private int revision;
 
     private DeploymentPlan(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
         this.picture = picture;
         this.deployment = deployment;
         this.options = options;
         this.volumes = new VolumePlan(picture, wanted, options.back());
+        this.vms = new VmSteps(picture, deployment, options);
+        NavigableMap<Integer, Revision> history = Revision.all(picture, deployment);
+        this.previous = history.isEmpty() ? 0 : history.lastKey();
     }
 
     /**
@@ -120,10 +119,12 @@ public final class DeploymentPlan {
         plan.requireKnown(options.freshDisks());
         List<Step> unplaced = plan.volumes.vms().stream()
                 .map(plan::identified)
-                .map(plan::step)
+                .map(plan.vms::of)
                 .toList();
         plan.place(unplaced);
         plan.addGone();
+        plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
+        plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
         if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::isLookedAfter)) {
             picture.requireUpgraded();
@@ -173,11 +174,6 @@ public final class DeploymentPlan {
         return Sha256.of(deployment + told + asked).substring(0, ID_DIGITS);
     }
 
-    /** How its VMs are changed; null for all at once. */
-    Update update() {
-        return options.update();
-    }
-
     private void requireKnown(Set<String> freshDisks) {
         Set<String> unknown = new TreeSet<>(freshDisks);
         volumes.vms().forEach(vm -> unknown.remove(vm.spec().name()));
@@ -198,164 +194,6 @@ public final class DeploymentPlan {
             id = UUID.randomUUID().toString().replace("-", "");
         }
         return wanted.with(wanted.spec().withId(id));
-    }
-
-    /** What is to be done for a VM of the file; a new one has no place yet. */
-    private Step step(VmEntry wanted) {
-        String name = wanted.spec().name();
-        VmEntry before = picture.vms().get(name);
-        Placement place = picture.placements().get(name);
-        if (before == null) {
-            requireNewVolumes(wanted);
-            return new Step(VmChange.of(name, "", VmChange.Kind.NEW), wanted, null, null);
-        }
-        boolean ours =
-                options.back() || (!deployment.isEmpty() && before.deployment().equals(deployment));
-        if (!ours || place == null) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "there is a VM " + name + " already"
-                            + (before.deployment().isEmpty() ? "" : ", of the deployment " + before.deployment())
-                            + ": remove it by 'stardust rm " + name + "' or choose another name");
-        }
-        if (!options.scaled().isEmpty()) {
-            return new Step(
-                    VmChange.of(name, place.host(), options.reaches(name) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
-                    before,
-                    before,
-                    place);
-        }
-        requireItsFolders(wanted, before, place);
-        boolean older = SpecChange.hasOtherImages(before, wanted.spec());
-        // What went back to a snapshot has other disks than its image's, and keeps them.
-        boolean renewed = options.update() != null
-                && options.update().freshDisks()
-                && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
-        if (renewed || options.freshDisks().contains(name)) {
-            VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
-            requireOwnVolumes(fresh, before);
-            return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
-        }
-        if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
-            return same(
-                    before,
-                    before.labelled(wanted.labels())
-                            .scheduled(wanted.snapshots())
-                            .under(wanted.rules()),
-                    place,
-                    older);
-        }
-        if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "a disk of VM " + name + " is to be read-only, which would hide what the VM wrote to it: leave it"
-                            + " writable, or begin with the image's again by '--fresh-disk " + name + "'");
-        }
-        boolean sameCommand = wanted.command() != null && wanted.command().equals(before.command());
-        VmEntry kept = wanted.with(SpecChange.keepingDisks(before.spec(), wanted.spec(), sameCommand));
-        List<String> differences = SpecChange.differences(before.spec(), kept.spec());
-        return differences.isEmpty()
-                ? same(before, kept.at(before.at()), place, older)
-                : changed(before, kept, place, differences, false, older);
-    }
-
-    /** Saved memory goes on only over volumes of its moment. */
-    private void requireNewVolumes(VmEntry wanted) {
-        for (VolumeMount volume : wanted.spec().extras().volumes()) {
-            if (overwrites(volume)) {
-                throw new ClusterException(
-                        ErrorCode.CONFLICT,
-                        "VM " + wanted.spec().name() + " would begin with a volume " + volume.name()
-                                + " of its own, and there is one already: choose another name for the VM, or remove that by"
-                                + " 'stardust volume rm " + volume.name() + "'");
-            }
-        }
-    }
-
-    /** A fresh disk leaves volumes as they are; a snapshot's memory fits them no more, so the VM boots. */
-    private VmEntry keepingVolumes(VmEntry wanted) {
-        List<VolumeMount> all = wanted.spec().extras().volumes();
-        List<VolumeMount> kept = all.stream()
-                .map(volume -> overwrites(volume) ? volume.now(null) : volume)
-                .toList();
-        return kept.equals(all) ? wanted : wanted.with(wanted.spec().booting().withVolumes(kept));
-    }
-
-    /** Only what a VM writes to is kept before it goes back; and a snapshot from a file may name any volume. */
-    private void requireOwnVolumes(VmEntry wanted, VmEntry before) {
-        for (VolumeMount volume : wanted.spec().extras().volumes()) {
-            boolean own = before.spec().extras().volumes().stream()
-                    .anyMatch(has -> has.name().equals(volume.name()) && !has.readOnly());
-            if (!own && overwrites(volume)) {
-                throw new ClusterException(
-                        ErrorCode.CONFLICT,
-                        "VM " + wanted.spec().name() + " would overwrite the volume " + volume.name()
-                                + ", which it does not write to now: start a copy by 'stardust clone SNAPSHOT' instead");
-            }
-        }
-    }
-
-    private boolean overwrites(VolumeMount volume) {
-        return volume.content() != null
-                && !volume.readOnly()
-                && picture.volumes().containsKey(volume.name());
-    }
-
-    /** A folder is that of the host that was meant; a VM stays on its own. */
-    private void requireItsFolders(VmEntry wanted, VmEntry before, Placement place) {
-        var folders = wanted.spec().extras().folders();
-        String host = picture.hostName(place.host());
-        if (!folders.isEmpty()
-                && !folders.equals(before.spec().extras().folders())
-                && !wanted.host().equals(host)) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "VM " + wanted.spec().name() + " is on " + host + ", and the folders that it is to have are on "
-                            + wanted.host() + ": deploy by the node on " + host + ", or remove the VM first");
-        }
-    }
-
-    private Step same(VmEntry before, VmEntry entry, Placement place, boolean older) {
-        if (before.failsOver() != entry.failsOver()) {
-            return changed(before, entry, place, List.of(RESTART), false, older);
-        }
-        VmChange none = new VmChange(entry.spec().name(), place.host(), VmChange.Kind.SAME, List.of(), false, older);
-        return new Step(none, entry, before, place);
-    }
-
-    private Step changed(
-            VmEntry before,
-            VmEntry entry,
-            Placement place,
-            List<String> differences,
-            boolean freshDisk,
-            boolean older) {
-        String name = entry.spec().name();
-        boolean boots = before.spec().linux() != null || before.spec().boot().kernel() != null;
-        if (before.spec().base() != null && !boots && !freshDisk) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + name
-                            + " was started from the memory of a base, which fits nothing but what it was made of ("
-                            + String.join(", ", differences)
-                            + " would change): give it a fresh disk by '--fresh-disk " + name + "'");
-        }
-        if (picture.goingTo(name).isPresent()) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT, "VM " + name + " is being moved: deploy again once that is over");
-        }
-        HostEntry host = picture.hosts().get(place.host());
-        if (host != null && host.speaks() < CHANGES_VMS) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + name + " would change (" + String.join(", ", differences) + "), which host " + host.name()
-                            + " cannot do: it runs an older Stardust; upgrade that host first");
-        }
-        return new Step(
-                new VmChange(name, place.host(), VmChange.Kind.RESTART, differences, freshDisk, older),
-                entry,
-                before,
-                place);
     }
 
     /** VMs that are restarted stay where they are, and grow first; new ones go where there is room left. */
@@ -434,20 +272,84 @@ public final class DeploymentPlan {
         return steps;
     }
 
+    /** Whether the file differs from the last one, or the plan is an update that the history must show all the same. */
+    private boolean addsRevision() {
+        Revision file = options.revision();
+        if (file == null) {
+            return false;
+        }
+        Revision last = Revision.all(picture, deployment).get(previous);
+        return last == null
+                || !Arrays.equals(last.packed(), file.packed())
+                || !last.counts().equals(file.counts())
+                || picture.find(Kind.ROLLOUTS, deployment)
+                        .filter(rollout -> !rollout.active())
+                        .isPresent()
+                || (options.update() != null
+                        && steps.stream().anyMatch(step -> step.change().freshDisk()));
+    }
+
+    /** Returns the step's entry with the revision that the VM boots afterwards. */
+    private VmEntry numbered(Step step) {
+        VmEntry entry = step.entry();
+        VmEntry before = step.before();
+        if (options.back() && before != null && !entry.deployment().isEmpty()) {
+            VmRevision now = Objects.requireNonNullElse(entry.revision(), VmRevision.of(0));
+            return entry.running(
+                    (entry.first() == null ? now.growing(null) : now).changing(0, List.of("restore"), true));
+        }
+        if (options.revision() == null) {
+            return entry;
+        }
+        VmChange change = step.change();
+        if (change.kind() == VmChange.Kind.RESTART) {
+            return entry.running(
+                    VmRevision.of(revision).changing(before.runs(previous), change.differences(), change.freshDisk()));
+        }
+        if (before != null && vms.isKeptByScale(before)) {
+            return before.boots(previous) == previous ? before.numbered(revision) : before;
+        }
+        boolean wanted = change.kind() == VmChange.Kind.NEW || change.kind() == VmChange.Kind.SAME;
+        return wanted ? entry.running(VmRevision.of(revision)) : entry.numbered(before.boots(previous));
+    }
+
+    /** Returns the work that follows this plan's transaction, which clients follow by {@code id}. */
+    Rollout rollout(String id) {
+        boolean stored = options.revision() != null && picture.allHaveLevel(HostEntry.ROLLOUT_LEVEL);
+        return new Rollout(
+                deployment,
+                new RolloutEntry(
+                        id,
+                        RolloutEntry.State.UPDATING,
+                        options.update(),
+                        stored ? Packed.of(changes()) : null,
+                        previous,
+                        revision,
+                        picture.find(Kind.DEPLOYMENTS, deployment).orElse(null),
+                        options.revision() == null ? "" : options.revision().note(),
+                        null),
+                steps,
+                stored);
+    }
+
     /** What makes it so, in one transaction: only if no name was taken meanwhile, and no VM has moved. */
-    Change<DeploymentPlan> change() {
+    Change<DeploymentPlan> change(Rollout rollout) {
         List<Compare> when = new ArrayList<>();
-        List<Op> then = new ArrayList<>();
+        List<Op> then = new ArrayList<>(rollout.begin(picture));
         for (Step step : steps) {
             if (step.before() == null) {
                 when.add(new Compare.Absent(Kind.VMS.key(step.vm())));
                 then.add(Kind.PLACEMENTS.put(step.vm(), step.place()));
-            } else if (step.rewrites() && !waitsItsTurn(step)) {
+                then.addAll(Step.writing(null, step.entry()));
+            } else if (step.rewrites() && !rollout.isDeferred(step)) {
                 when.add(picture.unchanged(Kind.PLACEMENTS, step.vm()));
-            } else {
-                continue;
+                when.add(picture.unchanged(Kind.VMS, step.vm()));
+                then.addAll(Step.writing(step.before(), step.entry()));
+            } else if (!rollout.isLarge() && rollout.isDeferred(step) && step.before().revision() == null) {
+                // Without a number, a VM that an older version deployed would count as updated already.
+                when.add(picture.unchanged(Kind.VMS, step.vm()));
+                then.add(Kind.VMS.put(step.vm(), step.before().numbered(previous)));
             }
-            then.addAll(step.writing(step.entry()));
         }
         // A volume that is made stays, also when the VMs are taken back.
         volumes.used(i -> steps.get(i).place().host()).forEach((name, volume) -> {
@@ -458,80 +360,9 @@ public final class DeploymentPlan {
             then.add(
                     Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
         }
-        revision().ifPresent(number -> then.addAll(keeping(number, options.revision())));
+        if (revision != previous) {
+            then.addAll(Rollout.keeping(picture, deployment, revision, options.revision()));
+        }
         return new Change<>(when, then, this);
-    }
-
-    private List<Op> keeping(int number, Revision file) {
-        List<Op> ops = new ArrayList<>(List.of(Kind.REVISIONS.put(Revision.name(deployment, number), file)));
-        Revision.all(picture, deployment)
-                .headMap(number - REVISIONS, true)
-                .keySet()
-                .forEach(old -> ops.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
-        return ops;
-    }
-
-    /** An update may halt, or end with its leader: what it has not reached is written down as it is. */
-    boolean waitsItsTurn(Step step) {
-        return options.update() != null && step.change().kind() == VmChange.Kind.RESTART;
-    }
-
-    /** The number that its file gets; none if that is the last one again. */
-    private Optional<Integer> revision() {
-        Revision file = options.revision();
-        if (file == null) {
-            return Optional.empty();
-        }
-        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
-        boolean again = last != null
-                && Arrays.equals(last.getValue().packed(), file.packed())
-                && last.getValue().counts().equals(file.counts());
-        return again ? Optional.empty() : Optional.of(last == null ? 1 : last.getKey() + 1);
-    }
-
-    /** What takes the new VMs back, after one of them could not be started. */
-    Change<DeploymentPlan> undo() {
-        List<Op> gone = new ArrayList<>();
-        for (Step step : steps) {
-            if (step.before() == null) {
-                gone.add(Kind.VMS.delete(step.vm()));
-                gone.add(Kind.PLACEMENTS.delete(step.vm()));
-                gone.add(Kind.GUARDS.delete(step.vm()));
-            }
-        }
-        if (!deployment.isEmpty() && steps.stream().allMatch(step -> step.before() == null)) {
-            gone.add(Kind.DEPLOYMENTS.delete(deployment));
-        } else {
-            picture.find(Kind.DEPLOYMENTS, deployment)
-                    .ifPresent(size -> gone.add(Kind.DEPLOYMENTS.put(deployment, size)));
-        }
-        revision().ifPresent(number -> gone.add(Kind.REVISIONS.delete(Revision.name(deployment, number))));
-        return new Change<>(List.of(), gone, this);
-    }
-
-    /** The same after an update, which stays in the history: with the file of before, since the last file is always the one in force. */
-    Change<DeploymentPlan> rollBack(String why) {
-        List<Op> ops = new ArrayList<>(undo().then());
-        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
-        if (last != null && options.revision() != null) {
-            Revision good = last.getValue();
-            String note = options.revision().note() + ", rolled back to " + last.getKey() + ": " + why;
-            ops.addAll(keeping(
-                    last.getKey() + 1,
-                    new Revision(
-                            good.file(),
-                            good.packed(),
-                            good.counts(),
-                            options.revision().made(),
-                            note,
-                            good.prune(),
-                            Set.of())));
-        }
-        return new Change<>(List.of(), ops, this);
-    }
-
-    /** Those that were there and of which something else was written down. */
-    List<Step> rewritten() {
-        return steps.stream().filter(Step::rewrites).toList();
     }
 }

@@ -7,6 +7,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -61,7 +62,8 @@ final class DeploymentSteps {
     private final Set<Order> pending = new HashSet<>();
     private final List<VmReply> failures = new ArrayList<>();
     private final Deque<Order> waiting = new ArrayDeque<>();
-    private final List<DeploymentPlan.Step> changed = new ArrayList<>();
+    private final Set<DeploymentPlan.Step> changed = new LinkedHashSet<>();
+    private final List<String> notRolledBack = new ArrayList<>();
     private final Deque<String> news = new ArrayDeque<>();
     private final Update update;
 
@@ -73,6 +75,7 @@ final class DeploymentSteps {
     private int done;
     private int well;
     private boolean wentBack;
+    private boolean hasHalted;
 
     DeploymentSteps(List<DeploymentPlan.Step> steps) {
         this(steps, null);
@@ -93,10 +96,39 @@ final class DeploymentSteps {
         return order(Map.of(VmChange.Kind.NEW, Verb.START));
     }
 
+    /**
+     * Returns the first orders of a rollout that an earlier leader left.
+     *
+     * @param reached the VMs that it may have changed
+     * @param failure the VM and the reason for which it was rolling back, or null
+     */
+    List<Order> resume(List<DeploymentPlan.Step> reached, String failure) {
+        if (update != null) {
+            changed.addAll(reached);
+        }
+        if (failure == null) {
+            // New VMs were healthy before the first existing one was changed.
+            if (changed.isEmpty()) {
+                return begin();
+            }
+            done = well = (int) steps.stream()
+                    .filter(step -> step.change().kind() == VmChange.Kind.NEW)
+                    .count();
+            return next();
+        }
+        String[] parts = failure.split(": ", 2);
+        failures.add(VmReply.failed(parts[0], ErrorCode.REFUSED, parts[1]));
+        phase = changed.isEmpty() ? Phase.STARTING : Phase.CHANGING;
+        return next();
+    }
+
     /** What follows from an answer; one that does not come in time is a failure, too. */
     List<Order> answered(Order order, VmReply reply) {
         if (!pending.remove(order)) {
             return List.of();
+        }
+        if (phase == Phase.GOING_BACK && !reply.ok()) {
+            notRolledBack.add(order.step().vm());
         }
         if (phase != Phase.REMOVING && !reply.ok()) {
             failures.add(reply);
@@ -119,6 +151,7 @@ final class DeploymentSteps {
         };
         wentBack |= phase == Phase.GOING_BACK;
         if (halted && phase == Phase.ENDED && !update.rollback()) {
+            hasHalted = true;
             kept = "\nthe update is halted: VMs that it has not reached run as they did";
         }
         return switch (phase) {
@@ -217,10 +250,24 @@ final class DeploymentSteps {
 
     /** While {@link #undoing}, why in one line if it is an update that is rolled back; else empty. */
     Optional<String> rolledBackFor() {
-        return update == null || !undoing()
-                ? Optional.empty()
-                : Optional.of(
-                        brief(failures.get(0).vm() + ": " + failures.get(0).message()));
+        String incomplete =
+                notRolledBack.isEmpty() ? "" : " (not rolled back: " + brief(String.join(", ", notRolledBack)) + ")";
+        return update == null || !undoing() ? Optional.empty() : Optional.of(firstFailure() + incomplete);
+    }
+
+    /** Returns the first VM that failed and why, in one line. */
+    String firstFailure() {
+        return brief(failures.get(0).vm() + ": " + failures.get(0).message());
+    }
+
+    /** Whether changed VMs are being rolled back or new ones removed. */
+    boolean reverting() {
+        return phase == Phase.GOING_BACK || phase == Phase.REMOVING || phase == Phase.UNDOING;
+    }
+
+    /** Whether an update has stopped at a failed VM without rolling back. */
+    boolean halted() {
+        return hasHalted;
     }
 
     /** Whether the registry is to forget the new VMs now. */
@@ -235,6 +282,11 @@ final class DeploymentSteps {
     }
 
     private String keptWords() {
+        if (!notRolledBack.isEmpty()) {
+            return "\nthe rollback is incomplete: " + notRolledBack.size() + " of " + changed.size()
+                    + " changed VMs could not be started as they were before. 'stardust deployment inspect' shows the VMs"
+                    + " that are out of date; deploy the earlier file to update them";
+        }
         if (!changed.isEmpty()) {
             return "\nthe update was rolled back: " + changed.size() + " changed VMs were started as they were before";
         }

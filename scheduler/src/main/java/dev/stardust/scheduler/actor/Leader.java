@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -22,6 +23,9 @@ public final class Leader {
     private static final Duration FOLLOW_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration FOLLOW_EVERY = Duration.ofMillis(100);
     private static final int UNANSWERED_LIMIT = 5;
+
+    /** How long a follower waits for the next leader to resume stored work. */
+    private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(45);
 
     /** A decision, and the host that made it. */
     public record Decision(String host, Decided decided) {}
@@ -74,10 +78,20 @@ public final class Leader {
 
     /** Asks the host that decided it how far it is until it is over; fails with the reason if that was a failure. */
     public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener) {
-        return follow(decision, listener, 0);
+        return follow(decision, listener, () -> false);
     }
 
-    private CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener, int unanswered) {
+    /**
+     * Like the other, but follows the work to the next leader.
+     *
+     * @param stored whether the registry holds the work, so that the next leader will resume it
+     */
+    public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener, BooleanSupplier stored) {
+        return follow(decision, listener, stored, 0, System.nanoTime());
+    }
+
+    private CompletionStage<Void> follow(
+            Decision decision, Consumer<Progress> listener, BooleanSupplier stored, int unanswered, long answeredNs) {
         // A scheduler of an older version answers at once.
         CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
         return hosts.<Scheduler.Command, Progress>ask(
@@ -87,8 +101,25 @@ public final class Leader {
                         "asking how far the deployment is",
                         told -> new Scheduler.Follow(decision.decided().id(), told))
                 .handle((progress, failure) -> {
-                    if (failure != null && unanswered < UNANSWERED_LIMIT) {
-                        return Hosts.later(FOLLOW_EVERY, () -> follow(decision, listener, unanswered + 1));
+                    if (failure != null || !progress.known()) {
+                        Decision atLeader = new Decision(leader.get().orElse(decision.host()), decision.decided());
+                        boolean waits = stored.getAsBoolean();
+                        boolean patient = waits
+                                ? System.nanoTime() - answeredNs < HANDOVER_TIMEOUT.toNanos()
+                                : failure != null && unanswered < UNANSWERED_LIMIT;
+                        // The next leader may have finished the work already, so it is asked at least once.
+                        if (patient || !atLeader.equals(decision)) {
+                            Decision next = patient && !waits ? decision : atLeader;
+                            return Hosts.later(
+                                    waits ? RETRY : FOLLOW_EVERY,
+                                    () -> follow(next, listener, stored, unanswered + 1, answeredNs));
+                        }
+                        if (waits) {
+                            throw new ClusterException(
+                                    ErrorCode.TIMEOUT,
+                                    "the leader is gone, and no other has resumed the deployment yet."
+                                            + " The next leader will: see 'stardust node ls' and 'stardust deployment ls'");
+                        }
                     }
                     if (failure != null || !progress.known()) {
                         throw new ClusterException(
@@ -103,7 +134,7 @@ public final class Leader {
                     if (progress.ended()) {
                         return CompletableFuture.<Void>completedFuture(null);
                     }
-                    return due.thenCompose(now -> follow(decision, listener, 0));
+                    return due.thenCompose(now -> follow(decision, listener, stored, 0, System.nanoTime()));
                 })
                 .thenCompose(stage -> stage);
     }

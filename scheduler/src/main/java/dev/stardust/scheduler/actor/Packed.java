@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
-/** VMs of a deployment as compressed JSON. */
+/** The VMs of a deployment, or their changes, as compressed JSON. */
 final class Packed {
     /** Far beyond what the registry takes in one transaction. */
     private static final int MOST_BYTES = 16 << 20;
 
     private Packed() {}
 
-    static byte[] of(List<VmEntry> vms) {
+    static byte[] of(List<?> vms) {
         ByteArrayOutputStream packed = new ByteArrayOutputStream();
         try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
             out.write(Json.write(vms).getBytes(StandardCharsets.UTF_8));
@@ -30,12 +30,20 @@ final class Packed {
 
     /** Throws {@link IllegalArgumentException} when these are none, or far too many. */
     static List<VmEntry> open(byte[] packed) {
+        return open(packed, VmEntry[].class);
+    }
+
+    static List<VmChange> changes(byte[] packed) {
+        return open(packed, VmChange[].class);
+    }
+
+    private static <T> List<T> open(byte[] packed, Class<T[]> type) {
         try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             byte[] json = in.readNBytes(MOST_BYTES);
             if (json.length == MOST_BYTES) {
                 throw new IllegalArgumentException("these are too many VMs for one deployment: split it");
             }
-            return List.of(Json.read(new String(json, StandardCharsets.UTF_8), VmEntry[].class));
+            return List.of(Json.read(new String(json, StandardCharsets.UTF_8), type));
         } catch (IOException e) {
             throw new IllegalArgumentException("no VMs: " + e.getMessage(), e);
         }

@@ -11,7 +11,9 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RolloutEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -24,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
@@ -46,6 +47,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
     private static final Duration DRAIN_EVERY = Duration.ofSeconds(1);
+    private static final Duration RESUME_EVERY = Duration.ofSeconds(1);
     private static final Duration WATCH_EVERY = Duration.ofMillis(250);
     private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
@@ -119,6 +121,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Drain() implements Command {}
 
+    private record ResumeRollouts() implements Command {}
+
     private record Watch() implements Command {}
 
     private record Due(Follow follow) implements Command {}
@@ -172,6 +176,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(new Tidy(), TIDY_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
+            timers.startTimerWithFixedDelay(new ResumeRollouts(), RESUME_EVERY);
             timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
             return new Scheduler(context, catalog, hosts, events);
         }));
@@ -188,6 +193,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Due.class, this::onDue)
                 .onMessage(Tidy.class, this::onTidy)
                 .onMessage(Drain.class, this::onDrain)
+                .onMessage(ResumeRollouts.class, this::onResumeRollouts)
                 .onMessage(Watch.class, this::onWatch)
                 .onMessage(Ended.class, this::onEnded)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
@@ -204,8 +210,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         if (!deciding && !queue.isEmpty()) {
             deciding = true;
             Wish wish = queue.remove();
-            String id = UUID.randomUUID().toString();
-            getContext().pipeToSelf(decide(wish), (plan, failure) -> new Planned(wish, id, plan, failure));
+            String id = wish.newId();
+            getContext().pipeToSelf(decide(wish, id), (plan, failure) -> new Planned(wish, id, plan, failure));
         }
         return this;
     }
@@ -214,22 +220,54 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.leaderTerm().isPresent() || catalog.isLeaderOlder();
     }
 
-    private CompletionStage<WishPlan> decide(Wish wish) {
+    private CompletionStage<WishPlan> decide(Wish wish, String id) {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
         return catalog.change("deciding", picture -> {
             OptionalLong term = catalog.leaderTerm();
             if (!decides()) {
                 throw new IllegalStateException("not the leader");
             }
-            WishPlan plan = wish.plan(picture);
-            plan.vms().stream().filter(taken::contains).findFirst().ifPresent(vm -> {
-                throw new ClusterException(
-                        ErrorCode.CONFLICT,
-                        "VM " + vm
-                                + " is being deployed, or others of its file are: wait until that is over, and try again");
-            });
+            WishPlan plan = wish.plan(picture, id);
+            plan.vms().stream()
+                    .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
+                    .findFirst()
+                    .ifPresent(vm -> {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "VM " + vm
+                                        + " is being deployed, or others of its file are: wait until that is over, and try again");
+                    });
             return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
         });
+    }
+
+    /** A stored rollout holds its VMs also before this leader has resumed it. */
+    private static boolean isRollingOut(Picture picture, String vm) {
+        return picture.find(Kind.VMS, vm)
+                .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
+                .filter(RolloutEntry::active)
+                .isPresent();
+    }
+
+    private Behavior<Command> onResumeRollouts(ResumeRollouts m) {
+        // A request that is being decided may have stored its rollout already, and is not yet busy.
+        if (deciding || catalog.leaderTerm().isEmpty() || catalog.now().isGathering()) {
+            return this;
+        }
+        try {
+            catalog.now().all(Kind.ROLLOUTS).forEach((deployment, rollout) -> {
+                if (rollout.active() && !busy.containsKey(rollout.id())) {
+                    queue.add(new Resume(
+                            deployment,
+                            rollout.id(),
+                            events,
+                            getContext().getSystem().ignoreRef()));
+                }
+            });
+        } catch (ClusterException e) {
+            getContext().getLog().debug("rollouts are not resumed", e);
+        }
+        return decideNext();
     }
 
     private Behavior<Command> onDrain(Drain m) {
@@ -328,7 +366,11 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         Planned planned = over.planned();
         busy.remove(planned.id());
         if (planned.wish().isLong()) {
-            note(planned.id(), known.get(planned.id()).ended(over.failure()));
+            if (Deployment.isHandedOver(over.failure())) {
+                known.remove(planned.id()); // Its followers then ask the next leader.
+            } else {
+                note(planned.id(), known.get(planned.id()).ended(over.failure()));
+            }
             followers.stream()
                     .filter(one -> one.id().equals(planned.id()))
                     .map(Due::new)

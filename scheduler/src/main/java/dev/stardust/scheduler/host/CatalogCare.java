@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Rules;
 import java.util.Optional;
@@ -40,6 +41,11 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     @Override
     public CompletionStage<?> learn(VmRecord vm, boolean anew) {
         return anew && entry(vm).isPresent() ? CompletableFuture.completedStage(null) : catalog.shown();
+    }
+
+    @Override
+    public CompletionStage<Optional<ResolvedSpec>> newerSpec(VmRecord vm) {
+        return BootPlan.newerSpec(catalog, events, host, vm);
     }
 
     private boolean isGuarded(VmRecord vm) {

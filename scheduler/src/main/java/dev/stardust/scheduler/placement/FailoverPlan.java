@@ -121,6 +121,9 @@ public final class FailoverPlan {
         }
         String died = "its host " + picture.hostName(from.host()) + " died; it began anew from ";
         if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
+            if (names(entry.spec()).containsAll(names(entry.updated().spec()))) {
+                entry = entry.updated(); // A restored VM would otherwise resume the memory of an older revision.
+            }
             boolean volumes = !entry.spec().extras().volumes().isEmpty();
             return volumes
                     ? new Step(
@@ -198,7 +201,7 @@ public final class FailoverPlan {
             when.add(picture.unchanged(Kind.FENCED, dead));
             Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.GUARDS).forEach(kind -> when.add(picture.unchanged(kind, vm)));
             then.addAll(List.of(
-                    Kind.VMS.put(vm, step.entry()),
+                    Kind.VMS.put(vm, step.entry().confirmed()),
                     Kind.PLACEMENTS.put(vm, next),
                     Kind.GUARDS.put(vm, new GuardEntry(next, true)),
                     Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),

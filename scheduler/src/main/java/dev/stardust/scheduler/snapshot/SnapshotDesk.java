@@ -8,6 +8,7 @@ import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -238,7 +239,12 @@ public final class SnapshotDesk {
                             label.scheduled() ? true : null,
                             label.part())
                     .marked(SnapshotEntry.AUTOMATIC, label.automatic())
-                    .marked(SnapshotEntry.UNFLUSHED, unflushed);
+                    .marked(SnapshotEntry.UNFLUSHED, unflushed)
+                    .ofRevision(
+                            now == null
+                                    ? null
+                                    : DeploymentStatus.of(picture, now.deployment())
+                                            .revisionOf(picture, now));
             List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
             if (now != null) {
                 then.add(Kind.VMS.put(vm, now.at(name)));

@@ -85,7 +85,7 @@ final class DeploymentPlanTest {
     }
 
     private static Txn txn(String id, DeploymentPlan plan) {
-        return txn(id, plan.change());
+        return txn(id, plan.change(plan.rollout(id)));
     }
 
     private static Txn txn(String id, Change<?> change) {
@@ -290,10 +290,11 @@ final class DeploymentPlanTest {
     }
 
     private static RegistryState undone(RegistryState before, DeploymentPlan plan) {
-        RegistryState state =
-                before.apply(TERM, before.index() + 1, txn("undo", plan.undo())).state();
-        for (DeploymentPlan.Step step : plan.rewritten()) {
-            Txn back = txn("undo " + step.vm(), step.takeBack(Picture.of(state)));
+        Rollout rollout = plan.rollout("undo");
+        RegistryState state = before.apply(TERM, before.index() + 1, txn("undo", rollout.undo(Picture.of(before))))
+                .state();
+        for (DeploymentPlan.Step step : rollout.rewritten()) {
+            Txn back = txn("undo " + step.vm(), rollout.takeBack(Picture.of(state), step, false));
             state = state.apply(TERM, state.index() + 1, back).state();
         }
         return state;
@@ -505,7 +506,14 @@ final class DeploymentPlanTest {
                 new DeployOptions(false, Set.of(), false, new Update(1, 0, 1, false, false), null, null, Set.of());
         DeploymentPlan plan = DeploymentPlan.of(Picture.of(state), "d", List.of(vm("x", 128), vm("y", 128)), rolling);
         state = state.apply(TERM, 3, txn("second", plan)).state();
-        state = state.apply(TERM, 4, txn("x", plan.steps().get(0).putForward(Picture.of(state))))
+        state = state.apply(
+                        TERM,
+                        4,
+                        txn(
+                                "x",
+                                plan.rollout("second")
+                                        .putForward(
+                                                Picture.of(state), plan.steps().get(0))))
                 .state();
         Map<String, VmEntry> vms = Picture.of(state).vms();
         assertEquals(
@@ -531,10 +539,7 @@ final class DeploymentPlanTest {
     void aDeploymentThatIsTakenBackWantsAsManyVmsAsBefore() {
         RegistryState state = deployed(vm("x", 64));
         DeploymentPlan more = plan(Picture.of(state), "d", List.of(vm("x", 64), vm("y", 64)));
-        RegistryState after = state.apply(TERM, 3, txn("more", more))
-                .state()
-                .apply(TERM, 4, txn("undo", more.undo()))
-                .state();
+        RegistryState after = undone(deployed(state, more), more);
         assertEquals(Picture.of(state).all(Kind.DEPLOYMENTS), Picture.of(after).all(Kind.DEPLOYMENTS));
     }
 }

@@ -128,6 +128,27 @@ final class DeploymentStepsTest {
     }
 
     @Test
+    void aRollbackThatMissesAVmIsNotReportedAsComplete() {
+        DeploymentSteps steps = rolling(1, true);
+        Order second = allDone(steps, steps.begin()).get(0);
+        List<Order> back = steps.answered(second, failed(second));
+        steps.answered(back.get(0), failed(back.get(0)));
+        steps.answered(back.get(1), done(back.get(1)));
+        assertEquals(Optional.of("b: no kernel (not rolled back: a)"), steps.rolledBackFor());
+        steps.undone(true);
+        assertTrue(steps.message().contains("the rollback is incomplete: 1 of 2"), steps.message());
+        assertFalse(steps.message().contains("was rolled back"), steps.message());
+    }
+
+    @Test
+    void aResumedUpdateRollsBackWhatAnEarlierLeaderChanged() {
+        DeploymentSteps steps = rolling(1, true);
+        Order first = steps.resume(List.of(step("a", VmChange.Kind.RESTART), step("b", VmChange.Kind.RESTART)), null)
+                .get(0);
+        assertEquals(List.of("BACK a", "BACK b"), words(steps.answered(first, failed(first))));
+    }
+
+    @Test
     void anUpdateThatGoesBackTellsEachStepAndIsRefusedNotAnInternalError() {
         DeploymentSteps steps = rolling(1, true);
         Order second = allDone(steps, steps.begin()).get(0);

@@ -1,7 +1,9 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.Workers;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -23,6 +25,11 @@ public interface Care {
      */
     default CompletionStage<?> learn(VmRecord vm, boolean anew) {
         return CompletableFuture.completedStage(null);
+    }
+
+    /** Returns the spec that a VM which is about to boot gets in place of its own, if its deployment has a newer one. Never fails. */
+    default CompletionStage<Optional<ResolvedSpec>> newerSpec(VmRecord vm) {
+        return CompletableFuture.completedStage(Optional.empty());
     }
 
     /** Whether it is of use to try a start now. */

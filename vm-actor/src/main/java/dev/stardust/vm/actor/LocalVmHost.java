@@ -9,6 +9,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
@@ -168,12 +169,23 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     @Override
     public CompletionStage<VmRecord> begin(VmRecord record, boolean anew) {
         return care.learn(record, anew)
-                .thenCompose(known -> get(() -> {
-                    VmRecord begun =
-                            boots.begin(anew ? BootKey.of(record.spec(), hypervisors) : Optional.empty(), record);
+                .thenCompose(known -> care.newerSpec(record))
+                .thenCompose(newer -> get(() -> {
+                    VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
+                    VmRecord begun = boots.begin(anew ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
                     return begun;
                 }));
+    }
+
+    /** Returns the VM with another spec, on the disks and addresses that it has. */
+    private VmRecord changed(VmRecord record, ResolvedSpec spec) throws IOException {
+        ResolvedSpec made = networked(record.spec());
+        ResolvedSpec wanted = SpecChange.keepingAddresses(made, spec);
+        if (!made.networks().equals(wanted.networks())) {
+            networks.detach(record.name());
+        }
+        return record.madeOf(wanted.onDisksOf(record.spec()));
     }
 
     @Override

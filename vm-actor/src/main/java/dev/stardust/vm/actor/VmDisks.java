@@ -8,6 +8,7 @@ import dev.stardust.chunk.memory.SharedDisks;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.DiskLimit;
@@ -67,12 +68,29 @@ public final class VmDisks {
     List<DiskFiles> of(ResolvedSpec spec, Path folder) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
+            if (spec.base() == null && !disk.readOnly()) {
+                rebase(spec.name(), folder, disks.size(), ChunkId.ofHex(disk.manifest()));
+            }
             disks.add(disk(spec.name(), folder, serial(disks.size()), disk));
         }
         for (VolumeMount volume : spec.extras().volumes()) {
             disks.add(volumes.disk(volume));
         }
         return disks;
+    }
+
+    /** Moves a written disk onto the manifest that its spec names now. This is how a disk grows. */
+    private void rebase(String vm, Path folder, int disk, ChunkId root) throws IOException {
+        DiskLayers layers = layers(folder, disk);
+        if (Files.exists(layers.delta())
+                && Files.exists(layers.extents())
+                && !ExtentMap.open(layers.extents()).manifest().equals(root)) {
+            try {
+                DiskRebase.onto(layers, root, chunks, store);
+            } catch (IOException e) {
+                throw new IOException("cannot resize disk " + disk + " of VM " + vm + ": " + e.getMessage(), e);
+            }
+        }
     }
 
     /** Makes the extent map of what is in a VM's CD drive. */
@@ -87,7 +105,10 @@ public final class VmDisks {
     }
 
     private static DiskLayers layers(Path folder, String serial) throws IOException {
-        return DiskLayers.of(folder.resolve(serial + ".extents"), folder.resolve(serial + ".delta"));
+        Path extents = folder.resolve(serial + ".extents");
+        Path delta = folder.resolve(serial + ".delta");
+        DiskRebase.finish(extents, delta);
+        return DiskLayers.of(extents, delta);
     }
 
     private DiskFiles disk(String vm, Path folder, String serial, ResolvedSpec.Disk disk) throws IOException {

@@ -44,6 +44,9 @@ public record HostEntry(
     /** Of nodes that also keep the ids of VMs and the protection of snapshots. */
     public static final int IDENTITY_LEVEL = 3;
 
+    /** Of nodes that also resume rollouts and grow disks. It came with the same release as {@link #IDENTITY_LEVEL}. */
+    public static final int ROLLOUT_LEVEL = IDENTITY_LEVEL;
+
     /** Of this version. */
     public static final int LEVEL = IDENTITY_LEVEL;
 

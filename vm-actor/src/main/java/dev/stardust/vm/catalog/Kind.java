@@ -56,6 +56,8 @@ public final class Kind<T> {
     public static final Kind<String> DEPLOYMENTS = text("deployments/");
 
     public static final Kind<Revision> REVISIONS = json("revisions/", Revision.class);
+    public static final Kind<RolloutEntry> ROLLOUTS = json("rollouts/", RolloutEntry.class);
+    public static final Kind<RolloutEntry.Step> ROLLOUT_STEPS = json("rollout-steps/", RolloutEntry.Step.class);
     public static final Kind<Revision> PLANS = json("plans/", Revision.class);
     public static final Kind<Quota> QUOTAS = json("quotas/", Quota.class);
 
@@ -114,6 +116,8 @@ public final class Kind<T> {
             REPLICAS,
             DEPLOYMENTS,
             REVISIONS,
+            ROLLOUTS,
+            ROLLOUT_STEPS,
             PLANS,
             QUOTAS,
             VMS,

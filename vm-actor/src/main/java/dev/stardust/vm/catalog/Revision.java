@@ -2,6 +2,9 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.VmSpec;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -17,6 +20,8 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
@@ -78,6 +83,17 @@ public record Revision(
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns a test for the names of this revision's VMs. It accepts every name if the text is not kept or no longer valid. */
+    public Predicate<String> vmNames() {
+        try {
+            return DeploymentSpec.parse(file, text(), counts).vms().stream()
+                    .map(VmSpec::name)
+                    .collect(Collectors.toSet())::contains;
+        } catch (ClusterException | SpecException e) {
+            return vm -> true;
         }
     }
 

@@ -46,6 +46,7 @@ public final class Roots {
             Kind.RECLAIMS,
             Kind.DEPLOYMENTS,
             Kind.REVISIONS,
+            Kind.ROLLOUTS,
             Kind.PLANS,
             Kind.QUOTAS,
             Kind.PLACEMENTS,
@@ -83,6 +84,11 @@ public final class Roots {
     private void add(Object value, Kind<?> kind, String who) {
         if (value instanceof VmEntry vm) {
             Stream.of(vm.spec(), vm.first()).filter(Objects::nonNull).forEach(spec -> add(spec, who));
+            if (vm.revision() != null && vm.revision().grownDisks() != null) {
+                add(vm.revision().grownDisks(), vm.spec().linux(), who);
+            }
+        } else if (value instanceof RolloutEntry.Step step) {
+            add(step.other(), Kind.VMS, who);
         } else if (value instanceof SnapshotEntry snapshot) {
             add(snapshot.spec(), who);
         } else if (value instanceof BaseEntry base) {

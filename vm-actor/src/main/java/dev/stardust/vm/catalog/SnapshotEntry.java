@@ -31,6 +31,7 @@ import java.util.stream.Stream;
  * @param scheduled true if its VM's policy made it, and may remove it; else null
  * @param part what it holds alone, or null; the ids of its disks then only tell how these were
  * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC} and {@link #UNFLUSHED}; null for none
+ * @param revision the revision of its deployment that the VM ran, or null
  */
 public record SnapshotEntry(
         ResolvedSpec spec,
@@ -41,7 +42,8 @@ public record SnapshotEntry(
         long pausedUs,
         Boolean scheduled,
         Part part,
-        Set<String> marks) {
+        Set<String> marks,
+        Integer revision) {
     /** Marks a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";
 
@@ -65,7 +67,7 @@ public record SnapshotEntry(
             long pausedUs,
             Boolean scheduled,
             Part part) {
-        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, null);
+        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, null, null);
     }
 
     /**
@@ -103,7 +105,12 @@ public record SnapshotEntry(
 
     /** The same, with another parent. */
     public SnapshotEntry after(String other) {
-        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks);
+        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks, revision);
+    }
+
+    /** Returns this snapshot as one of a VM that ran revision {@code number}, which may be null. */
+    public SnapshotEntry ofRevision(Integer number) {
+        return new SnapshotEntry(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, marks, number);
     }
 
     /** Whether the snapshot has that mark. */
@@ -123,7 +130,7 @@ public record SnapshotEntry(
         } else {
             all.remove(mark);
         }
-        return new SnapshotEntry(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, all);
+        return new SnapshotEntry(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, all, revision);
     }
 
     /** Whether the snapshot's VM still exists. A later VM of the same name does not count. */

@@ -11,6 +11,9 @@ import java.util.TreeSet;
 
 /** What another spec means for a VM that is there. Pure. */
 public final class SpecChange {
+    /** The field that users see for a disk that grows. */
+    public static final String DISK_SIZE = "diskSize";
+
     /** Fields of {@link ResolvedSpec} in the words of deployment files. */
     private static final Map<String, String> WORDS = new LinkedHashMap<>();
 
@@ -87,6 +90,21 @@ public final class SpecChange {
                         .map(had -> mount.now(had.content()).sized(had.sizeMib()))
                         .orElse(mount.now(null)))
                 .toList());
+    }
+
+    /** Returns {@code earlier} with those disks of {@code now} that come from the same image. */
+    static ResolvedSpec onSameImages(ResolvedSpec earlier, ResolvedSpec now) {
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(earlier.disks());
+        for (int i = 0; i < Math.min(disks.size(), now.disks().size()); i++) {
+            ResolvedSpec.Disk had = disks.get(i);
+            ResolvedSpec.Disk has = now.disks().get(i);
+            if (had.origin().equals(has.origin()) && !had.manifest().equals(has.manifest())) {
+                disks.set(i, had.savedAs(has.manifest()));
+            }
+        }
+        return disks.equals(earlier.disks())
+                ? earlier
+                : earlier.booting().withSystem(disks, earlier.linux(), earlier.workload());
     }
 
     /** Returns the fields in which a restored VM differs from {@code wanted}. Saved state and a host's choices do not count. */

@@ -4,8 +4,13 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * The value of the registry key {@code vms/NAME}.
@@ -19,7 +24,7 @@ import java.util.Optional;
  * @param labels what its owner notes of it, or null
  * @param passing true if it is removed once it has ended, or null
  * @param at the snapshot that it came from or that was made of it last, or null
- * @param first what it was made of before it went back to a snapshot, or null
+ * @param first the spec that a reset returns to, if the VM was restored from a snapshot; else null. Deploys keep it current
  * @param snapshots those that are made of it unasked, or null
  * @param rules how the cluster looks after it, or null if it leaves it alone
  * @param revision the revision of its deployment that it runs; null if it has no deployment or an older version wrote the entry
@@ -121,12 +126,95 @@ public record VmEntry(
                 spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots, rules, revision);
     }
 
-    /** The same back at a snapshot. */
+    /** Returns this VM restored to a snapshot. If the snapshot has no memory, a VM of a deployment boots its current revision. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
-        ResolvedSpec made = first == null ? spec : first;
-        ResolvedSpec own = other.restoredInto(spec);
+        VmEntry restored = asMade().at(snapshot).restoredAs(other.restoredInto(spec));
+        if (revision != null) {
+            restored = restored.running(
+                    VmRevision.of(revision.number()).growing(snapshot.equals(spec.base()) ? grownDisks() : null));
+        }
+        // Volumes that the VM does not have now may be gone, or on another host.
+        boolean hasVolumes = volumeNames(spec).containsAll(volumeNames(restored.first));
+        return other.base() == null && hasVolumes ? restored.updated() : restored;
+    }
+
+    private static List<String> volumeNames(ResolvedSpec vm) {
+        return vm.extras().volumes().stream().map(VolumeMount::name).toList();
+    }
+
+    /** Returns this entry for a VM that runs {@code restored}. The present spec becomes {@link #first}. */
+    public VmEntry restoredAs(ResolvedSpec restored) {
         return new VmEntry(
-                own, deployment, host, asked, command, labels, passing, snapshot, made, snapshots, rules, revision);
+                restored, deployment, host, asked, command, labels, passing, at, spec, snapshots, rules, revision);
+    }
+
+    /** Returns the fields in which a VM of a deployment may differ from the revision that it boots; empty if it runs that revision. */
+    public List<String> outdated() {
+        Set<String> fields = new TreeSet<>(restoredDifferences());
+        if (awaitsHost()) {
+            fields.addAll(revision.pending());
+        }
+        return List.copyOf(fields);
+    }
+
+    private List<String> restoredDifferences() {
+        if (first == null || deployment.isEmpty()) {
+            return List.of();
+        }
+        List<String> fields = new ArrayList<>(SpecChange.outdated(spec, first));
+        if (grownDisks() != null) {
+            fields.add(SpecChange.DISK_SIZE);
+        }
+        return fields;
+    }
+
+    private List<ResolvedSpec.Disk> grownDisks() {
+        return revision == null ? null : revision.grownDisks();
+    }
+
+    /** Returns the entry after the VM's next boot: a restored VM keeps its data and gets the configuration of its revision. */
+    public VmEntry updated() {
+        if (restoredDifferences().isEmpty()) {
+            return this;
+        }
+        ResolvedSpec grown = grownDisks() == null ? spec : spec.withSystem(grownDisks(), spec.linux(), spec.workload());
+        return with(SpecChange.reconfigured(grown, first)).running(revision == null ? null : revision.growing(null));
+    }
+
+    /** Whether the VM's host has yet to confirm the last change of this entry. */
+    public boolean awaitsHost() {
+        return revision != null && revision.pending() != null;
+    }
+
+    /** Returns this entry after the VM's host has taken it. */
+    public VmEntry confirmed() {
+        return awaitsHost() ? running(revision.confirmed()) : this;
+    }
+
+    /** Returns the revision that the VM boots. A VM that an older version deployed counts as being at {@code last}. */
+    public int boots(int last) {
+        return revision == null || revision.number() == 0 ? last : revision.number();
+    }
+
+    /** Returns the revision that the VM runs, or 0 if that is unknown. */
+    public int runs(int last) {
+        if (outdated().isEmpty()) {
+            return boots(last);
+        }
+        return revision == null || revision.previous() == null ? 0 : revision.previous();
+    }
+
+    /** Returns this entry under a revision that changes nothing of the VM. */
+    public VmEntry numbered(int number) {
+        return running(revision == null ? VmRevision.of(number) : revision.numbered(number));
+    }
+
+    /** Returns this earlier entry with the disks that the VM has {@code now}: a rollback cannot shrink a disk that has grown. */
+    public VmEntry onDisksOf(VmEntry now) {
+        ResolvedSpec own = SpecChange.onSameImages(spec, now.spec);
+        return first == null
+                ? with(own)
+                : with(SpecChange.onSameImages(first, now.asMade().spec)).restoredAs(own);
     }
 
     /** The same as it was made. */

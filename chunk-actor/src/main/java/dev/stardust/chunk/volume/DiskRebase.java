@@ -1,0 +1,104 @@
+package dev.stardust.chunk.volume;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/**
+ * Moves a disk that no machine uses onto another manifest, which may be larger, and keeps its content. All blocks that differ from the
+ * new manifest are copied into one new layer. After a crash the disk is the old one or, after {@link #finish}, the new one. Internal:
+ * not part of the supported API.
+ */
+public final class DiskRebase {
+    /** The suffix of the new files. */
+    private static final String NEW = ".next";
+
+    /** The suffix that the new delta gets once it is complete. This rename commits the change. */
+    private static final String READY = ".ready";
+
+    private DiskRebase() {}
+
+    /**
+     * Rebases a disk onto the manifest {@code root}. Bytes beyond the disk's old end are those of that manifest.
+     *
+     * @param chunks the chunks of both manifests
+     * @param store this host's store, which the new extent map points into
+     * @throws IOException if the manifest is smaller than the disk, or a machine uses the disk
+     */
+    public static void onto(DiskLayers disk, ChunkId root, ChunkTier chunks, ChunkStore store) throws IOException {
+        prepare(disk, root, chunks, store);
+        finish(disk.extents(), disk.delta());
+    }
+
+    /** Writes and commits the new files, and leaves the old ones in place. */
+    static void prepare(DiskLayers disk, ChunkId root, ChunkTier chunks, ChunkStore store) throws IOException {
+        Manifest ground =
+                ManifestStore.read(ExtentMap.open(disk.extents(disk.ground())).manifest(), chunks);
+        Manifest target = ManifestStore.read(root, chunks);
+        if (target.sizeBytes() < ground.sizeBytes()) {
+            throw new IOException(
+                    "cannot shrink a disk from " + ground.sizeBytes() + " to " + target.sizeBytes() + " bytes");
+        }
+        Path delta = with(disk.delta(), NEW);
+        Files.deleteIfExists(delta);
+        try (MachineDisk old = MachineDisk.open(disk, map -> ManifestVolume.of(ground, chunks), MachineDisk.Use.READ)) {
+            try (DeltaVolume copy = DeltaVolume.open(delta, ManifestVolume.of(target, chunks), root)
+                    .leavingHeadroom()) {
+                DirtyBlocks different = new DirtyBlocks(DeltaFormat.blocks(target.sizeBytes()));
+                old.forEachWritten(different::add);
+                VolumeDiff.addDifferent(ground, target, different);
+                VolumeDiff.addDifferent(target, ground, different);
+                NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
+                long end = DeltaFormat.blocks(ground.sizeBytes());
+                for (long number = different.next(0); number < end; number = different.next(number + 1)) {
+                    old.readBlock(number, block.address());
+                    copy.writeBlock(number, block.address());
+                }
+                copy.flush();
+            }
+            ExtentMap.writeArriving(with(disk.extents(), NEW), target, root, store);
+            Files.move(delta, with(disk.delta(), READY), StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(delta.getParent());
+        } finally {
+            Files.deleteIfExists(delta);
+        }
+    }
+
+    /** Completes a rebase that was committed, if there is one. The paths are those of the disk's first layer. */
+    public static void finish(Path extents, Path delta) throws IOException {
+        if (Files.exists(with(delta, READY))) {
+            replace(extents, delta);
+        }
+    }
+
+    private static synchronized void replace(Path extents, Path delta) throws IOException {
+        if (!Files.exists(with(delta, READY))) {
+            return;
+        }
+        String upperLayers = "{" + extents.getFileName() + "," + delta.getFileName() + "}.[0-9]*";
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(delta.getParent(), upperLayers)) {
+            for (Path file : files) {
+                Files.delete(file);
+            }
+        }
+        if (Files.exists(with(extents, NEW))) {
+            Files.move(with(extents, NEW), extents, StandardCopyOption.ATOMIC_MOVE);
+        }
+        NativeFile.syncDirectory(delta.getParent());
+        Files.move(with(delta, READY), delta, StandardCopyOption.ATOMIC_MOVE);
+        NativeFile.syncDirectory(delta.getParent());
+    }
+
+    private static Path with(Path file, String suffix) {
+        return file.resolveSibling(file.getFileName() + suffix);
+    }
+}

@@ -1,0 +1,13 @@
+package dev.stardust.scheduler.actor;
+
+/**
+ * A disk whose size differs from the size in the deployment file. The node that takes the request works these out, because a plan
+ * cannot read manifests. Internal: not part of the supported API.
+ *
+ * @param from the manifest that an existing disk starts from
+ * @param fromMib the size of that disk
+ * @param wanted the manifest that the file's disk resolves to
+ * @param wantedMib the size in the file
+ * @param to the manifest {@code from} with the wanted size; null if the disk would shrink
+ */
+public record DiskResize(String from, long fromMib, String wanted, long wantedMib, String to) {}

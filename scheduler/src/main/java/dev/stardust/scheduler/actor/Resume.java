@@ -1,0 +1,60 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RolloutEntry;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/** A request to continue a stored rollout that no leader is working on. */
+record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
+    @Override
+    public String newId() {
+        return id;
+    }
+
+    @Override
+    public WishPlan plan(Picture picture) {
+        RolloutEntry entry = picture.find(Kind.ROLLOUTS, deployment)
+                .filter(stored -> stored.active() && stored.id().equals(id))
+                .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "the rollout has ended"));
+        Rollout rollout = Rollout.resumed(picture, deployment, entry);
+        if (rollout.isObsolete(picture)) {
+            return new WishPlan(
+                    Set.of(),
+                    List.of(),
+                    rollout.finish(picture),
+                    (catalog, hosts, progress) -> CompletableFuture.failedStage(
+                            new ClusterException(ErrorCode.CONFLICT, deployment + " was deployed again or removed")));
+        }
+        return new WishPlan(
+                Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
+                    events.add("deployment", deployment, entry.note() + " is resumed by the leader");
+                    return new Deployment(catalog, hosts, rollout, progress)
+                            .run()
+                            .whenComplete((done, failure) -> {
+                                if (!Deployment.isHandedOver(failure)) {
+                                    events.add(
+                                            "deployment",
+                                            deployment,
+                                            "the resumed " + entry.note()
+                                                    + (failure == null
+                                                            ? " is done"
+                                                            : " failed: " + Causes.text(failure)));
+                                }
+                            });
+                });
+    }
+
+    @Override
+    public boolean isLong() {
+        return true;
+    }
+}

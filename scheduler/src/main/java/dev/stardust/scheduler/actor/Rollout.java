@@ -1,0 +1,367 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.RolloutEntry.Stage;
+import dev.stardust.vm.catalog.RolloutEntry.State;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmRevision;
+import dev.stardust.vm.spec.Update;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The registry transactions of a deploy after it was planned. A stored rollout writes each step down before a host acts on it, so the
+ * next leader can continue it or roll it back. Pure: {@link Deployment} commits the transactions.
+ */
+final class Rollout {
+    /** The number of revisions that a deployment keeps. */
+    private static final int REVISIONS = 10;
+
+    /** The most VMs and bytes that fit one transaction of the registry, with a margin for the rollout's own entry. */
+    private static final int MOST_STEPS = 2_000;
+
+    private static final int MOST_BYTES = 950_000;
+
+    /** The bytes of a VM's keys and conditions in a transaction. */
+    private static final int STEP_BYTES = 200;
+
+    private final String deployment;
+    private final RolloutEntry entry;
+    private final List<Step> steps;
+    private final boolean stored;
+
+    /** Whether one transaction cannot write all VMs. Such a rollout is not stored, and writes unchanged VMs one by one. */
+    private final boolean large;
+
+    /** How far an earlier leader came with each VM; null unless the rollout is resumed. */
+    private final Map<String, Stage> found;
+
+    /** @param storable false for a single VM, and while older nodes run that would not resume the rollout */
+    Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable) {
+        this(deployment, entry, steps, storable, null);
+    }
+
+    private Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Map<String, Stage> found) {
+        this.deployment = deployment;
+        this.entry = entry;
+        this.steps = List.copyOf(steps);
+        this.large = found == null && (steps.size() > MOST_STEPS
+                || steps.stream().mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES).sum() > MOST_BYTES);
+        this.stored = storable && !large;
+        this.found = found;
+    }
+
+    /** Reads a rollout that an earlier leader left. Without a rolling update no earlier entries are stored, so it can only go forward. */
+    static Rollout resumed(Picture picture, String deployment, RolloutEntry entry) {
+        List<Step> steps = new ArrayList<>();
+        Map<String, Stage> found = new HashMap<>();
+        for (VmChange change : Packed.changes(entry.changes())) {
+            VmEntry now = picture.vms().get(change.vm());
+            Placement place = picture.placements().get(change.vm());
+            if (now == null || place == null || !now.deployment().equals(deployment)) {
+                continue;
+            }
+            RolloutEntry.Step step = picture.find(Kind.ROLLOUT_STEPS, deployment + "/" + change.vm())
+                    .orElse(null);
+            if (step != null) {
+                found.put(change.vm(), step.stage());
+                steps.add(
+                        step.stage() == Stage.WAITING
+                                ? new Step(change, step.other(), now, place)
+                                : new Step(change, now, step.other(), place));
+            } else if (change.kind() != VmChange.Kind.NEW) {
+                steps.add(new Step(change, now, now, place));
+            } else if (entry.update() != null) {
+                steps.add(new Step(change, now, null, place));
+            } else {
+                steps.add(new Step(VmChange.of(change.vm(), change.host(), VmChange.Kind.SAME), now, now, place));
+            }
+        }
+        return new Rollout(deployment, entry, steps, true, found);
+    }
+
+    String deployment() {
+        return deployment;
+    }
+
+    List<Step> steps() {
+        return steps;
+    }
+
+    /** Returns the rolling update, or null if all VMs change at once. */
+    Update update() {
+        return entry.update();
+    }
+
+    boolean isStored() {
+        return stored;
+    }
+
+    boolean isLarge() {
+        return large;
+    }
+
+    boolean isResumed() {
+        return found != null;
+    }
+
+    /** Returns why an earlier leader started to roll back, if it did. */
+    Optional<String> failure() {
+        return Optional.ofNullable(entry.failure());
+    }
+
+    /** Whether an earlier leader may have sent this change to the VM's host. */
+    boolean wasReached(Step step) {
+        return isResumed() && step.change().kind() == VmChange.Kind.RESTART && found.get(step.vm()) != Stage.WAITING;
+    }
+
+    /** Whether an earlier leader saw the changed VM healthy. */
+    boolean wasHealthy(Step step) {
+        return isResumed() && found.get(step.vm()) == Stage.HEALTHY;
+    }
+
+    /** Whether the registry no longer holds this rollout, because its deployment was removed. */
+    boolean isCancelled(Picture now) {
+        return stored
+                && now.find(Kind.ROLLOUTS, deployment)
+                        .filter(there -> there.id().equals(entry.id()))
+                        .isEmpty();
+    }
+
+    /** Whether a node of an older version has deployed another file or removed the deployment meanwhile. */
+    boolean isObsolete(Picture now) {
+        NavigableMap<Integer, Revision> history = Revision.all(now, deployment);
+        return history.isEmpty() || history.lastKey() != entry.revision();
+    }
+
+    /** Whether the VM's entry is written by {@link #putForward} and not with the plan. An update may halt before it reaches the VM. */
+    boolean isDeferred(Step step) {
+        VmChange.Kind kind = step.change().kind();
+        if (kind == VmChange.Kind.RESTART) {
+            return update() != null;
+        }
+        return (large || (stored && update() != null && kind == VmChange.Kind.SAME)) && step.rewrites();
+    }
+
+    /** Returns the operations that store this rollout with its plan. */
+    List<Op> begin(Picture now) {
+        List<Op> ops = new ArrayList<>();
+        if (stored) {
+            ops.add(Kind.ROLLOUTS.put(deployment, entry));
+            steps.stream().filter(this::isDeferred).forEach(step -> ops.add(record(step, Stage.WAITING, step.entry())));
+        } else if (now.find(Kind.ROLLOUTS, deployment).isPresent()) {
+            ops.addAll(finish(now).then());
+        }
+        return ops;
+    }
+
+    private Op record(Step step, Stage stage, VmEntry other) {
+        return Kind.ROLLOUT_STEPS.put(deployment + "/" + step.vm(), new RolloutEntry.Step(stage, other));
+    }
+
+    /** Writes a deferred VM's new entry, unless an earlier leader has. */
+    Change<Void> putForward(Picture now, Step step) {
+        if (!isDeferred(step) || (isResumed() && found.get(step.vm()) != Stage.WAITING)) {
+            return change(now, step, List.of());
+        }
+        List<Op> ops = new ArrayList<>();
+        step.in(now).ifPresent(there -> {
+            // A snapshot may have been taken since the plan. It still fits a VM that is not restarted.
+            boolean same = step.change().kind() != VmChange.Kind.RESTART;
+            ops.addAll(Step.writing(there, same ? step.entry().onDisksOf(there).at(there.at()) : step.entry()));
+            if (stored) {
+                ops.add(record(step, Stage.WRITTEN, step.before().at(there.at())));
+            }
+        });
+        return change(now, step, ops);
+    }
+
+    /** Records that the VM's host has taken the VM's entry. */
+    Change<Void> confirm(Picture now, Step step) {
+        return change(
+                now,
+                step,
+                step.in(now)
+                        .filter(VmEntry::awaitsHost)
+                        .map(there -> List.of(Kind.VMS.put(step.vm(), there.confirmed())))
+                        .orElse(List.of()));
+    }
+
+    /** Records that a changed VM is healthy, so that the next leader does not wait for it again. */
+    Change<Void> markHealthy(Picture now, Step step) {
+        boolean recorded = stored && step.change().kind() == VmChange.Kind.RESTART;
+        return change(now, step, recorded ? List.of(record(step, Stage.HEALTHY, step.before())) : List.of());
+    }
+
+    /**
+     * Writes the VM's earlier entry, on whichever host the VM is by now.
+     *
+     * @param sent whether the VM's host may have received the change
+     */
+    Change<Void> takeBack(Picture now, Step step, boolean sent) {
+        VmEntry there = step.in(now).orElse(null);
+        if (there == null) {
+            return change(now, step, List.of());
+        }
+        // A host also takes the new entry when it boots the VM for another reason.
+        boolean booted = step.change().kind() == VmChange.Kind.RESTART
+                && !isDeferred(step)
+                && !there.awaitsHost()
+                && there.spec().equals(step.entry().spec());
+        VmEntry earlier = step.before();
+        if (step.change().kind() != VmChange.Kind.RESTART) {
+            earlier = earlier.onDisksOf(there).at(there.at());
+        } else if (sent || booted) {
+            earlier = earlier.onDisksOf(there);
+            if (there.revision() != null) {
+                earlier = earlier.running(VmRevision.of(earlier.boots(entry.previous()))
+                        .changing(0, step.change().differences(), false));
+            }
+        }
+        if (earlier.revision() == null && there.revision() != null) {
+            earlier = earlier.numbered(entry.previous());
+        }
+        return change(
+                now,
+                step,
+                Kind.VMS.write(there).equals(Kind.VMS.write(earlier)) ? List.of() : Step.writing(there, earlier));
+    }
+
+    private static Change<Void> change(Picture now, Step step, List<Op> ops) {
+        return new Change<>(
+                List.of(now.unchanged(Kind.VMS, step.vm()), now.unchanged(Kind.PLACEMENTS, step.vm())), ops, null);
+    }
+
+    /** Returns the existing VMs whose entries the rollout changes. */
+    List<Step> rewritten() {
+        return steps.stream().filter(Step::rewrites).toList();
+    }
+
+    /** Records that the update has failed and is rolled back. */
+    Change<Void> beginRollback(String why) {
+        boolean recorded = stored && update() != null;
+        return new Change<>(
+                List.of(),
+                recorded ? List.of(Kind.ROLLOUTS.put(deployment, entry.failed(State.ROLLING_BACK, why))) : List.of(),
+                null);
+    }
+
+    /** Removes the rollout from the registry. */
+    Change<Void> finish(Picture now) {
+        List<Op> ops = forgetSteps(now);
+        if (stored || now.find(Kind.ROLLOUTS, deployment).isPresent()) {
+            ops.add(Kind.ROLLOUTS.delete(deployment));
+        }
+        return new Change<>(List.of(), ops, null);
+    }
+
+    private List<Op> forgetSteps(Picture now) {
+        List<Op> ops = new ArrayList<>();
+        DeploymentStatus.stepKeys(now, deployment).forEach(key -> ops.add(Kind.ROLLOUT_STEPS.delete(key)));
+        return ops;
+    }
+
+    /** Ends an update that stops at a failed VM. The history and the deployment's status show why. */
+    Change<Void> halt(Picture now, String why) {
+        List<Op> ops = forgetSteps(now);
+        if (stored) {
+            ops.add(Kind.ROLLOUTS.put(deployment, entry.failed(State.HALTED, why)));
+        }
+        if (entry.revision() != entry.previous()) {
+            String name = Revision.name(deployment, entry.revision());
+            now.find(Kind.REVISIONS, name)
+                    .ifPresent(file -> ops.add(Kind.REVISIONS.put(name, file.noted(file.note() + ", halted: " + why))));
+        }
+        return new Change<>(List.of(), ops, null);
+    }
+
+    /** Forgets the new VMs and the new revision, and ends the rollout. */
+    Change<Void> undo(Picture now) {
+        List<Op> ops = new ArrayList<>(finish(now).then());
+        for (Step step : steps) {
+            if (step.before() == null && step.in(now).isPresent()) {
+                ops.add(Kind.VMS.delete(step.vm()));
+                ops.add(Kind.PLACEMENTS.delete(step.vm()));
+                ops.add(Kind.GUARDS.delete(step.vm()));
+            }
+        }
+        if (!deployment.isEmpty()) {
+            ops.add(
+                    entry.previousSize() == null
+                            ? Kind.DEPLOYMENTS.delete(deployment)
+                            : Kind.DEPLOYMENTS.put(deployment, entry.previousSize()));
+        }
+        if (entry.revision() != entry.previous()) {
+            ops.add(Kind.REVISIONS.delete(Revision.name(deployment, entry.revision())));
+        }
+        return new Change<>(List.of(), ops, null);
+    }
+
+    /** Like {@link #undo}, but the history keeps the attempt. Its revision holds the earlier file, because the last file is the wanted one. */
+    Change<Void> rollBack(Picture now, String why) {
+        Revision good = Revision.all(now, deployment).get(entry.previous());
+        if (good == null) {
+            return undo(now);
+        }
+        int number = entry.previous() + 1;
+        List<Compare> when = new ArrayList<>();
+        List<Op> ops = new ArrayList<>(undo(now).then());
+        ops.addAll(keeping(
+                now,
+                deployment,
+                number,
+                new Revision(
+                        good.file(),
+                        good.packed(),
+                        good.counts(),
+                        Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
+                        entry.note() + ", rolled back to " + entry.previous() + ": " + why,
+                        good.prune(),
+                        Set.of())));
+        for (Step step : large ? List.<Step>of() : steps) {
+            Change<Void> renumbered = renumber(now, step);
+            when.addAll(renumbered.when());
+            ops.addAll(renumbered.then());
+        }
+        return new Change<>(when, ops, null);
+    }
+
+    /** Returns the steps that {@link #rollBack} leaves to {@link #renumber}. */
+    List<Step> renumberedLater() {
+        return large && entry.previous() > 0 ? steps : List.of();
+    }
+
+    /** Gives a VM that runs the earlier revision the number under which the rollback repeats that revision. */
+    Change<Void> renumber(Picture now, Step step) {
+        return change(now, step, step.in(now)
+                .filter(there -> step.before() != null && there.boots(entry.previous()) == entry.previous())
+                .map(there -> List.of(Kind.VMS.put(step.vm(), there.numbered(entry.previous() + 1))))
+                .orElse(List.of()));
+    }
+
+    /** Returns the operations that add a revision to a deployment's history and drop the oldest. */
+    static List<Op> keeping(Picture now, String deployment, int number, Revision file) {
+        List<Op> ops = new ArrayList<>(List.of(Kind.REVISIONS.put(Revision.name(deployment, number), file)));
+        Revision.all(now, deployment)
+                .headMap(number - REVISIONS, true)
+                .keySet()
+                .forEach(old -> ops.add(Kind.REVISIONS.delete(Revision.name(deployment, old))));
+        return ops;
+    }
+}

@@ -1,0 +1,262 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+
+/** Compares each VM of a deployment file with the VM that the cluster runs. Pure. */
+final class VmSteps {
+    /** The wire version from which on a host makes something else of a VM that it has. */
+    private static final int CHANGES_VMS = 2;
+
+    private final Picture picture;
+    private final String deployment;
+    private final DeployOptions options;
+
+    /** Accepts the VMs that a scale request leaves as they are. */
+    private final Predicate<VmEntry> keptByScale;
+
+    VmSteps(Picture picture, String deployment, DeployOptions options) {
+        this.picture = picture;
+        this.deployment = deployment;
+        this.options = options;
+        Map.Entry<Integer, Revision> last = options.scaled().isEmpty()
+                ? null
+                : Revision.all(picture, deployment).lastEntry();
+        if (last == null) {
+            keptByScale = vm -> !options.scaled().isEmpty();
+        } else {
+            // A surplus VM that is wanted again may have missed revisions.
+            Predicate<String> wasWanted = last.getValue().vmNames();
+            keptByScale = vm -> wasWanted.test(vm.spec().name()) || vm.boots(last.getKey()) == last.getKey();
+        }
+    }
+
+    /** Whether a scale request leaves that existing VM's spec as it is. */
+    boolean isKeptByScale(VmEntry vm) {
+        return keptByScale.test(vm);
+    }
+
+    /** What is to be done for a VM of the file; a new one has no place yet. */
+    Step of(VmEntry wanted) {
+        String name = wanted.spec().name();
+        VmEntry before = picture.vms().get(name);
+        Placement place = picture.placements().get(name);
+        if (before == null) {
+            requireNewVolumes(wanted);
+            return new Step(VmChange.of(name, "", VmChange.Kind.NEW), wanted, null, null);
+        }
+        boolean ours =
+                options.back() || (!deployment.isEmpty() && before.deployment().equals(deployment));
+        if (!ours || place == null) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "there is a VM " + name + " already"
+                            + (before.deployment().isEmpty() ? "" : ", of the deployment " + before.deployment())
+                            + ": remove it by 'stardust rm " + name + "' or choose another name");
+        }
+        if (isKeptByScale(before)) {
+            return new Step(
+                    VmChange.of(name, place.host(), options.reaches(name) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
+                    before,
+                    before,
+                    place);
+        }
+        requireItsFolders(wanted, before, place);
+        boolean older = SpecChange.hasOtherImages(before, wanted.spec());
+        // What went back to a snapshot has other disks than its image's, and keeps them.
+        boolean renewed = options.update() != null
+                && options.update().freshDisks()
+                && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
+        if (renewed || options.freshDisks().contains(name)) {
+            VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
+            requireOwnVolumes(fresh, before);
+            return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
+        }
+        return keepingDisks(before, wanted, place, older);
+    }
+
+    private Step keepingDisks(VmEntry before, VmEntry wanted, Placement place, boolean older) {
+        VmEntry target = target(before, wanted);
+        boolean restored = before.first() != null;
+        Set<String> differences = new TreeSet<>(
+                restored
+                        ? SpecChange.outdated(before.spec(), target.spec())
+                        : SpecChange.differences(before.spec(), target.spec()));
+        if (before.awaitsHost()) {
+            differences.addAll(before.revision().pending());
+        }
+        ResolvedSpec grown = grown(before.spec(), wanted.spec());
+        if (!grown.equals(before.spec())) {
+            differences.add(SpecChange.DISK_SIZE);
+        }
+        target = target.with(grown(target.spec(), wanted.spec()));
+        if (differences.isEmpty() && !before.awaitsHost()) {
+            return same(before, (restored ? target.restoredAs(before.spec()) : target).at(before.at()), place, older);
+        }
+        VmEntry next = restored ? target.restoredAs(SpecChange.reconfigured(grown, target.spec())) : target;
+        return changed(before, next.at(wanted.at()), place, List.copyOf(differences), false, older);
+    }
+
+    /** Returns the VM as the file describes it, on the disks that it was created with. */
+    private VmEntry target(VmEntry before, VmEntry wanted) {
+        VmEntry made = before.asMade();
+        if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
+            return made.labelled(wanted.labels()).scheduled(wanted.snapshots()).under(wanted.rules());
+        }
+        String name = wanted.spec().name();
+        if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "a disk of VM " + name + " is to be read-only, which would hide what the VM wrote to it: leave it"
+                            + " writable, or begin with the image's again by '--fresh-disk " + name + "'");
+        }
+        for (int i = 0; i < before.spec().disks().size(); i++) {
+            resize(before.spec(), wanted.spec(), i)
+                    .filter(resize -> resize.to() == null)
+                    .ifPresent(resize -> {
+                        throw new ClusterException(
+                                ErrorCode.REFUSED,
+                                "cannot shrink a disk of VM " + name + " from " + resize.fromMib() + " MiB to "
+                                        + resize.wantedMib() + " MiB: its data would be lost. Set its size to at least "
+                                        + resize.fromMib() + "MiB");
+                    });
+        }
+        boolean sameCommand = wanted.command() != null && wanted.command().equals(before.command());
+        return wanted.with(SpecChange.keepingDisks(made.spec(), wanted.spec(), sameCommand));
+    }
+
+    /** Returns {@code has} with each disk enlarged that is larger in the file. */
+    private ResolvedSpec grown(ResolvedSpec has, ResolvedSpec wanted) {
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(has.disks());
+        for (int i = 0; i < disks.size(); i++) {
+            String larger = resize(has, wanted, i).map(DiskResize::to).orElse(null);
+            if (larger != null) {
+                disks.set(i, disks.get(i).savedAs(larger));
+            }
+        }
+        return has.withSystem(disks, has.linux(), has.workload());
+    }
+
+    private Optional<DiskResize> resize(ResolvedSpec has, ResolvedSpec wanted, int disk) {
+        return options.resizes().stream()
+                .filter(resize -> disk < wanted.disks().size()
+                        && resize.from().equals(has.disks().get(disk).manifest())
+                        && resize.wanted().equals(wanted.disks().get(disk).manifest()))
+                .findFirst();
+    }
+
+    /** Saved memory goes on only over volumes of its moment. */
+    private void requireNewVolumes(VmEntry wanted) {
+        for (VolumeMount volume : wanted.spec().extras().volumes()) {
+            if (overwrites(volume)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "VM " + wanted.spec().name() + " would begin with a volume " + volume.name()
+                                + " of its own, and there is one already: choose another name for the VM, or remove that by"
+                                + " 'stardust volume rm " + volume.name() + "'");
+            }
+        }
+    }
+
+    /** A fresh disk leaves volumes as they are; a snapshot's memory fits them no more, so the VM boots. */
+    private VmEntry keepingVolumes(VmEntry wanted) {
+        List<VolumeMount> all = wanted.spec().extras().volumes();
+        List<VolumeMount> kept = all.stream()
+                .map(volume -> overwrites(volume) ? volume.now(null) : volume)
+                .toList();
+        return kept.equals(all) ? wanted : wanted.with(wanted.spec().booting().withVolumes(kept));
+    }
+
+    /** Only what a VM writes to is kept before it goes back; and a snapshot from a file may name any volume. */
+    private void requireOwnVolumes(VmEntry wanted, VmEntry before) {
+        for (VolumeMount volume : wanted.spec().extras().volumes()) {
+            boolean own = before.spec().extras().volumes().stream()
+                    .anyMatch(has -> has.name().equals(volume.name()) && !has.readOnly());
+            if (!own && overwrites(volume)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "VM " + wanted.spec().name() + " would overwrite the volume " + volume.name()
+                                + ", which it does not write to now: start a copy by 'stardust clone SNAPSHOT' instead");
+            }
+        }
+    }
+
+    private boolean overwrites(VolumeMount volume) {
+        return volume.content() != null
+                && !volume.readOnly()
+                && picture.volumes().containsKey(volume.name());
+    }
+
+    /** A folder is that of the host that was meant; a VM stays on its own. */
+    private void requireItsFolders(VmEntry wanted, VmEntry before, Placement place) {
+        var folders = wanted.spec().extras().folders();
+        String host = picture.hostName(place.host());
+        if (!folders.isEmpty()
+                && !folders.equals(before.spec().extras().folders())
+                && !wanted.host().equals(host)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + wanted.spec().name() + " is on " + host + ", and the folders that it is to have are on "
+                            + wanted.host() + ": deploy by the node on " + host + ", or remove the VM first");
+        }
+    }
+
+    private Step same(VmEntry before, VmEntry entry, Placement place, boolean older) {
+        if (before.failsOver() != entry.failsOver()) {
+            return changed(before, entry, place, List.of(DeploymentPlan.RESTART), false, older);
+        }
+        VmChange none = new VmChange(entry.spec().name(), place.host(), VmChange.Kind.SAME, List.of(), false, older);
+        return new Step(none, entry, before, place);
+    }
+
+    private Step changed(
+            VmEntry before,
+            VmEntry entry,
+            Placement place,
+            List<String> differences,
+            boolean freshDisk,
+            boolean older) {
+        String name = entry.spec().name();
+        boolean boots = before.spec().linux() != null || before.spec().boot().kernel() != null;
+        if (before.asMade().spec().base() != null && !boots && !freshDisk) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + name
+                            + " was started from the memory of a base, which fits nothing but what it was made of ("
+                            + String.join(", ", differences)
+                            + " would change): give it a fresh disk by '--fresh-disk " + name + "'");
+        }
+        if (picture.goingTo(name).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "VM " + name + " is being moved: deploy again once that is over");
+        }
+        HostEntry host = picture.hosts().get(place.host());
+        if (host != null && host.speaks() < CHANGES_VMS) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + name + " would change (" + String.join(", ", differences) + "), which host " + host.name()
+                            + " cannot do: it runs an older Stardust; upgrade that host first");
+        }
+        return new Step(
+                new VmChange(name, place.host(), VmChange.Kind.RESTART, differences, freshDisk, older),
+                entry,
+                before,
+                place);
+    }
+}

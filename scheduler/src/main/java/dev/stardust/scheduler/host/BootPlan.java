@@ -1,0 +1,83 @@
+package dev.stardust.scheduler.host;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+
+/** Decides whether a VM of a deployment boots a newer spec than its host has, and records that in the registry. */
+final class BootPlan {
+    private static final long LEADER_TIMEOUT_S = 10;
+
+    private BootPlan() {}
+
+    /** The node's own view may lag behind a deploy, so it only decides whether to ask the leader. Without a leader the VM boots as it is. */
+    static CompletionStage<Optional<ResolvedSpec>> newerSpec(
+            Catalog catalog, EventLog events, String host, VmRecord vm) {
+        return CompletableFuture.completedStage(catalog.now())
+                .thenCompose(seen -> of(seen, host, vm).isEmpty()
+                        ? CompletableFuture.completedStage(seen)
+                        : inTime(catalog.current()))
+                .thenCompose(picture -> {
+                    VmEntry next = of(picture, host, vm).orElse(null);
+                    if (next == null) {
+                        return CompletableFuture.completedStage(Optional.<ResolvedSpec>empty());
+                    }
+                    events.add("vm", vm.name(), "boots the current revision of deployment " + next.deployment());
+                    // If the write fails, the VM boots all the same, and shows as out of date until the next deploy.
+                    return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
+                            .handle((done, failure) -> Optional.of(next.spec().booting()));
+                })
+                .exceptionally(failure -> Optional.empty());
+    }
+
+    private static <T> CompletionStage<T> inTime(CompletionStage<T> request) {
+        return request.toCompletableFuture().copy().orTimeout(LEADER_TIMEOUT_S, TimeUnit.SECONDS);
+    }
+
+    /** Returns the entry to boot in place of {@code vm}'s own spec; empty if that spec is current or only a deploy may change it. */
+    static Optional<VmEntry> of(Picture picture, String host, VmRecord vm) {
+        VmEntry entry = picture.vms().get(vm.name());
+        boolean resumesMemory = vm.spec().base() != null;
+        if (entry == null
+                || resumesMemory
+                || entry.deployment().isEmpty()
+                || !picture.isAt(vm.name(), host, vm.epoch())
+                || !entry.spec().isSameVm(vm.spec())) {
+            return Optional.empty();
+        }
+        VmEntry next = entry.updated();
+        if (SpecChange.isMade(vm.spec(), next.spec())) {
+            return Optional.empty();
+        }
+        // A boot never discards what the VM wrote, and never creates a volume that may be on another host.
+        boolean resets = entry.revision() != null && entry.revision().resetsDisks() != null;
+        boolean safe = !SpecChange.hasOtherImages(vm.spec(), next.spec())
+                && (!resets || SpecChange.isMade(vm.spec(), entry.spec()))
+                && next.spec().extras().volumes().stream().allMatch(mount -> picture.find(Kind.VOLUMES, mount.name())
+                        .filter(volume -> volume.host().equals(host))
+                        .isPresent());
+        return safe ? Optional.of(resets ? next : next.confirmed()) : Optional.empty();
+    }
+
+    /** Records that the VM boots {@code booted}, unless a deploy has changed its entry again. */
+    static Change<Void> record(Picture picture, String host, VmRecord vm, VmEntry booted) {
+        return new Change<>(
+                List.of(picture.unchanged(Kind.VMS, vm.name())),
+                of(picture, host, vm)
+                        .filter(next -> next.spec().equals(booted.spec()))
+                        .map(next -> List.of(Kind.VMS.put(vm.name(), next)))
+                        .orElse(List.of()),
+                null);
+    }
+}

@@ -1,0 +1,357 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.SpecException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The registry's side of deploys: revisions of VMs, stored rollouts, restored VMs and disks that grow. */
+final class RolloutTest {
+    private RegistryState state = RegistryState.EMPTY;
+    private List<DiskResize> resizes = List.of();
+
+    @BeforeEach
+    void addHost() {
+        addHost("a", HostEntry.LEVEL);
+    }
+
+    private void addHost(String name, int level) {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        write(
+                Kind.HOSTS.put(name, new HostEntry(name, address, 4096, 2, null, false, 2, true, level)),
+                Kind.ALIVE.put(name, "boot"));
+    }
+
+    private void write(Op... ops) {
+        commit(new Change<>(List.of(), List.of(ops), null));
+    }
+
+    private void commit(Change<?> change) {
+        RegistryState.Applied applied =
+                state.apply(1, state.index() + 1, new Txn("r" + state.index(), change.when(), change.then()));
+        assertTrue(applied.result().applied());
+        state = applied.state();
+    }
+
+    private Picture now() {
+        return Picture.of(state);
+    }
+
+    private VmEntry vm(String name) {
+        return now().vms().get(name);
+    }
+
+    private static String file(String top, int count, int memoryMib) {
+        return "name: d\n" + top + "\nvms: [{name: v, count: " + count + ", memory: " + memoryMib + "MiB}]";
+    }
+
+    /** Each VM has one disk of the image "image". */
+    private DeploymentPlan plan(String text, Map<String, Integer> counts) throws SpecException {
+        DeploymentSpec file = DeploymentSpec.parse("d.yaml", text, counts);
+        List<VmEntry> wanted = file.vms().stream()
+                .map(vm -> VmEntry.of(
+                        vm,
+                        new ResolvedSpec(
+                                vm.name(),
+                                vm.memoryMib(),
+                                vm.cpus(),
+                                vm.boot(),
+                                List.of(new Disk("image", false, null)),
+                                List.of(),
+                                Extras.NONE,
+                                null,
+                                null,
+                                null,
+                                false,
+                                null),
+                        "d",
+                        ""))
+                .toList();
+        Revision revision = Revision.of("d.yaml", text, counts, "deploy", true, Set.of());
+        return DeploymentPlan.of(
+                now(),
+                "d",
+                wanted,
+                new DeployOptions(true, Set.of(), false, file.update(), revision, null, counts.keySet(), resizes));
+    }
+
+    private List<String> changes(String text) throws SpecException {
+        return plan(text, Map.of()).changes().stream()
+                .map(change ->
+                        change.kind().label() + change.differences() + (change.olderImage() ? " older image" : ""))
+                .toList();
+    }
+
+    private Rollout begin(DeploymentPlan plan) {
+        Rollout rollout = plan.rollout("id" + state.index());
+        commit(plan.change(rollout));
+        return rollout;
+    }
+
+    private Rollout begin(String text) throws SpecException {
+        return begin(plan(text, Map.of()));
+    }
+
+    private void update(Rollout rollout, int step) {
+        commit(rollout.putForward(now(), rollout.steps().get(step)));
+        commit(rollout.confirm(now(), rollout.steps().get(step)));
+    }
+
+    private void complete(Rollout rollout) {
+        for (int step = 0; step < rollout.steps().size(); step++) {
+            update(rollout, step);
+        }
+        commit(rollout.finish(now()));
+    }
+
+    private Rollout resumed() {
+        return Rollout.resumed(now(), "d", now().all(Kind.ROLLOUTS).get("d"));
+    }
+
+    /** Returns the revision of each VM, with an exclamation mark if the VM is out of date. */
+    private List<String> revisions() {
+        DeploymentStatus status = DeploymentStatus.of(now(), "d");
+        return now().vms().values().stream()
+                .map(vm -> status.revisionOf(now(), vm) + (status.isUpToDate(vm) ? "" : "!"))
+                .toList();
+    }
+
+    private static List<String> words(List<DeploymentSteps.Order> orders) {
+        return orders.stream()
+                .map(order -> order.verb() + " " + order.step().vm())
+                .toList();
+    }
+
+    @Test
+    void theNextLeaderContinuesAnUpdateWhereItStopped() throws Exception {
+        complete(begin(file("update: {}", 3, 64)));
+        Rollout first = begin(file("update: {}", 3, 128));
+        assertEquals(List.of("1!", "1!", "1!"), revisions());
+        update(first, 0);
+        commit(first.markHealthy(now(), first.steps().get(0)));
+        commit(first.putForward(now(), first.steps().get(1)));
+        assertEquals(List.of("2", "1!", "1!"), revisions());
+
+        Rollout next = resumed();
+        assertEquals(
+                List.of(true, false, false),
+                next.steps().stream().map(next::wasHealthy).toList());
+        assertEquals(
+                List.of(true, true, false),
+                next.steps().stream().map(next::wasReached).toList());
+        for (Step step : next.steps()) {
+            assertEquals(64, step.before().spec().memoryMib());
+            assertEquals(128, step.entry().spec().memoryMib());
+        }
+        complete(next);
+        assertEquals(List.of("2", "2", "2"), revisions());
+        assertEquals(List.of(), state.under("rollout"));
+    }
+
+    @Test
+    void theNextLeaderRollsBackAlsoAVmThatHasFailedOver() throws Exception {
+        complete(begin(file("update: {}", 2, 64)));
+        Rollout first = begin(file("update: {}", 2, 128));
+        update(first, 0);
+        addHost("b", HostEntry.LEVEL);
+        write(Kind.PLACEMENTS.put("v-1", new Placement("b", 2)));
+        commit(first.beginRollback("v-1: it has ended: code 1"));
+        assertEquals(List.of("2!", "1"), revisions());
+
+        Rollout next = resumed();
+        List<Step> reached = next.steps().stream().filter(next::wasReached).toList();
+        DeploymentSteps steps = new DeploymentSteps(next.steps(), next.update());
+        assertEquals(
+                List.of("BACK v-1"), words(steps.resume(reached, next.failure().orElseThrow())));
+        commit(next.takeBack(now(), first.steps().get(0), true));
+        assertEquals(64, vm("v-1").spec().memoryMib());
+        commit(next.rollBack(now(), steps.firstFailure()));
+        assertEquals(
+                "deploy, rolled back to 1: v-1: it has ended: code 1",
+                Revision.all(now(), "d").get(2).note());
+        assertEquals(List.of(), state.under("rollout"));
+
+        assertEquals(List.of("null!", "2"), revisions(), "the host of v-1 has not confirmed the rollback");
+        assertEquals(List.of("restart[memory]", "same[]"), changes(file("update: {}", 2, 64)));
+        commit(next.confirm(now(), next.steps().get(0)));
+        assertEquals(List.of("2", "2"), revisions());
+    }
+
+    @Test
+    void aHaltedUpdateIsShownAndIsNotResumed() throws Exception {
+        complete(begin(file("", 2, 64)));
+        String bad = file("update: {rollback: false}", 2, 128);
+        Rollout rollout = begin(bad);
+        update(rollout, 0);
+        commit(rollout.halt(now(), "v-1: unhealthy"));
+        assertFalse(now().all(Kind.ROLLOUTS).get("d").active());
+        assertEquals(
+                "deploy, halted: v-1: unhealthy",
+                Revision.all(now(), "d").get(2).note());
+        assertEquals(List.of("2", "1!"), revisions());
+        assertEquals(List.of("same[]", "restart[memory]"), changes(bad));
+        complete(begin(bad));
+        assertEquals(List.of("3", "3"), revisions());
+        assertEquals(List.of(), state.under("rollout"));
+    }
+
+    @Test
+    void aDeployWithoutAnUpdateIsResumedForward() throws Exception {
+        complete(begin(file("", 1, 64)));
+        begin(file("", 2, 128));
+        Rollout next = resumed();
+        assertEquals(
+                List.of("RUN_AS v-1", "RUN_AS v-2"),
+                words(new DeploymentSteps(next.steps(), null).resume(List.of(), null)));
+    }
+
+    @Test
+    void noRolloutIsStoredWhileAnOlderNodeRuns() throws Exception {
+        addHost("old", HostEntry.HANDOVER_LEVEL);
+        assertFalse(begin(file("update: {}", 1, 64)).isStored());
+        assertEquals(List.of(), state.under("rollout"));
+    }
+
+    @Test
+    void aDeploymentThatFillsATransactionStillScales() throws Exception {
+        String labels = IntStream.range(0, 60).mapToObj(i -> "l" + i + ": " + "x".repeat(240)).collect(Collectors.joining(", "));
+        String text = file("", 50, 8).replace("}]", ", labels: {" + labels + "}}]");
+        begin(text);
+        DeploymentPlan plan = plan(text, Map.of("v", 100));
+        Rollout rollout = plan.rollout("id");
+        assertFalse(rollout.isStored());
+        assertEquals(50, plan.change(rollout).then().stream().filter(op -> op instanceof Op.Put put && put.key().startsWith("vms/")).count());
+        assertEquals(50, rollout.steps().stream().filter(rollout::isDeferred).count());
+    }
+
+    @Test
+    void vmsOfAnOlderVersionAreOutOfDateUntilTheUpdateReachesThem() throws Exception {
+        complete(begin(file("", 1, 64)));
+        write(Kind.VMS.put("v-1", vm("v-1").running(null)));
+        assertEquals(List.of("1"), revisions());
+        begin(file("update: {}", 1, 128));
+        assertEquals(List.of("1!"), revisions());
+    }
+
+    @Test
+    void scalingUpUpdatesASurplusVmThatMissedARevision() throws Exception {
+        complete(begin(file("", 2, 64)));
+        complete(begin(file("", 1, 128)));
+        assertEquals(List.of("2", "1!"), revisions());
+        complete(begin(plan(file("", 1, 128), Map.of("v", 2))));
+        assertEquals(List.of("3", "3"), revisions());
+        assertEquals(128, vm("v-2").spec().memoryMib());
+    }
+
+    private SnapshotEntry snapshot(String memory) {
+        ResolvedSpec spec = vm("v-1").spec();
+        return new SnapshotEntry(
+                spec.saved(List.of(spec.disks().get(0).savedAs("content")), List.of(), memory, memory),
+                "",
+                null,
+                null,
+                0,
+                0);
+    }
+
+    private void restore(SnapshotEntry snapshot) {
+        VmEntry restored = vm("v-1").back(snapshot.back("s"), "s");
+        complete(begin(DeploymentPlan.of(now(), "", List.of(restored), DeployOptions.back("v-1"))));
+    }
+
+    @Test
+    void aVmThatResumesOldMemoryIsOutOfDateUntilTheNextDeployWhichKeepsItsData() throws Exception {
+        complete(begin(file("", 1, 64)));
+        SnapshotEntry old = snapshot("memory");
+        restore(old);
+        assertEquals(List.of("1"), revisions());
+        assertEquals(List.of("same[]"), changes(file("", 1, 64)));
+
+        complete(begin(file("", 1, 128)));
+        restore(old);
+        assertEquals(64, vm("v-1").spec().memoryMib());
+        assertEquals(List.of("null!"), revisions());
+        assertEquals(List.of("restart[memory]"), changes(file("", 1, 128)));
+        complete(begin(file("", 1, 128)));
+        assertEquals(List.of("2"), revisions());
+        assertEquals("content", vm("v-1").spec().disks().get(0).manifest());
+        assertNull(vm("v-1").spec().memory());
+        assertEquals(List.of("same[]"), changes(file("", 1, 128)));
+    }
+
+    @Test
+    void aRestoreOfDisksAndAResetBootTheCurrentRevision() throws Exception {
+        complete(begin(file("", 1, 64)));
+        SnapshotEntry old = snapshot(null);
+        restore(old);
+        complete(begin(file("", 1, 128)));
+        restore(old);
+        assertEquals(List.of("2"), revisions());
+        assertEquals(128, vm("v-1").spec().memoryMib());
+        assertEquals("content", vm("v-1").spec().disks().get(0).manifest());
+        ResolvedSpec reset = vm("v-1").asMade().spec();
+        assertEquals("128 image", reset.memoryMib() + " " + reset.disks().get(0).manifest());
+    }
+
+    @Test
+    void aDiskGrowsAndStaysLargeAfterARollback() throws Exception {
+        complete(begin(file("update: {}", 1, 64)));
+        resizes = List.of(new DiskResize("image", 10, "image", 20, "larger"));
+        assertEquals(List.of("restart[diskSize]"), changes(file("update: {}", 1, 64)));
+        Rollout rollout = begin(file("update: {}", 1, 128));
+        update(rollout, 0);
+        Disk larger = new Disk("larger", false, null, "image");
+        assertEquals(List.of(larger), vm("v-1").spec().disks());
+        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        assertEquals(64, vm("v-1").spec().memoryMib());
+        assertEquals(List.of(larger), vm("v-1").spec().disks());
+    }
+
+    @Test
+    void aSmallerDiskIsRefusedUnlessTheFileIsUnchanged() throws Exception {
+        complete(begin(file("", 1, 64)));
+        resizes = List.of(new DiskResize("image", 20, "image", 10, null));
+        assertEquals(List.of("same[]"), changes(file("", 1, 64)));
+        String why = assertThrows(ClusterException.class, () -> changes(file("", 1, 128)))
+                .getMessage();
+        assertTrue(why.startsWith("cannot shrink a disk of VM v-1 from 20 MiB to 10 MiB"), why);
+    }
+
+    @Test
+    void aRemovedDeploymentCancelsItsRollout() throws Exception {
+        Rollout rollout = begin(file("", 1, 64));
+        assertFalse(rollout.isCancelled(now()));
+        write(Kind.ROLLOUTS.delete("d"));
+        assertTrue(rollout.isCancelled(now()));
+    }
+}

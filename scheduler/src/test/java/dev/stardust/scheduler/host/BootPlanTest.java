@@ -1,0 +1,98 @@
+package dev.stardust.scheduler.host;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmRevision;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+final class BootPlanTest {
+    private static ResolvedSpec spec(int memoryMib, String image) {
+        return new ResolvedSpec(
+                "v",
+                memoryMib,
+                Cpus.ONE,
+                Boot.TEST_GUEST,
+                List.of(new Disk(image, false, null)),
+                List.of(),
+                Extras.NONE,
+                null,
+                null,
+                null,
+                false,
+                null);
+    }
+
+    private static VmEntry member(ResolvedSpec spec) {
+        return new VmEntry(spec, "d", "", null, null).running(VmRevision.of(2));
+    }
+
+    private static VmEntry changing(ResolvedSpec spec, boolean resets) {
+        return member(spec).running(VmRevision.of(2).changing(1, List.of("memory"), resets));
+    }
+
+    private static Optional<VmEntry> boots(VmEntry entry, ResolvedSpec onHost) {
+        List<Op> ops = List.of(Kind.VMS.put("v", entry), Kind.PLACEMENTS.put("v", new Placement("a", 1)));
+        Picture picture = Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), ops)).state());
+        return BootPlan.of(picture, "a", VmRecord.of("v", onHost, 1, VmState.STARTING, ""));
+    }
+
+    @Test
+    void aRestoredVmResumesItsMemoryAndBootsTheCurrentRevisionNext() {
+        ResolvedSpec old = spec(64, "image");
+        ResolvedSpec saved = old.saved(List.of(old.disks().get(0).savedAs("content")), List.of(), "memory", "state");
+        VmEntry restored =
+                member(spec(128, "image")).back(new SnapshotEntry(saved, "", null, null, 0, 0).back("s"), "s");
+        assertEquals(Optional.empty(), boots(restored, restored.spec()));
+
+        VmEntry next = boots(restored, restored.spec().booting()).orElseThrow();
+        assertEquals(128, next.spec().memoryMib());
+        assertEquals(saved.disks(), next.spec().disks());
+        assertNull(next.spec().memory());
+        assertEquals(List.of(), next.outdated());
+
+        List<Disk> larger = List.of(saved.disks().get(0).savedAs("larger"));
+        VmEntry tooSmall = restored.running(restored.revision().growing(larger));
+        assertEquals(List.of("diskSize", "memory"), tooSmall.outdated());
+        VmEntry grown = boots(tooSmall, restored.spec().booting()).orElseThrow();
+        assertEquals(larger, grown.spec().disks());
+        assertEquals(List.of(), grown.outdated());
+    }
+
+    @Test
+    void aVmBootsAChangeThatItsHostHasMissed() {
+        VmEntry next =
+                boots(changing(spec(128, "image"), false), spec(64, "image")).orElseThrow();
+        assertEquals(128, next.spec().memoryMib());
+        assertEquals(2, next.runs(2));
+        assertEquals(Optional.empty(), boots(next, next.spec()));
+    }
+
+    @Test
+    void aBootNeverDiscardsDisksOrCreatesVolumes() {
+        ResolvedSpec onHost = spec(64, "image");
+        assertEquals(Optional.empty(), boots(changing(spec(128, "other"), false), onHost));
+        assertEquals(Optional.empty(), boots(changing(spec(128, "image"), true), onHost));
+        ResolvedSpec withVolume = onHost.withVolumes(List.of(new VolumeMount("data", "/data", false, 64)));
+        assertEquals(Optional.empty(), boots(changing(withVolume, false), onHost));
+    }
+}

@@ -1,0 +1,50 @@
+package dev.stardust.vm.catalog;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Optional;
+
+/**
+ * Compares the VMs of a deployment with the revision that the deployment wants. Internal: not part of the supported API.
+ *
+ * @param revision the wanted revision, or 0 if none is kept
+ * @param rollout the deploy that is in progress or has halted, or null
+ */
+public record DeploymentStatus(int revision, RolloutEntry rollout) {
+    /** Returns the status of the deployment of that name. */
+    public static DeploymentStatus of(Picture picture, String deployment) {
+        NavigableMap<Integer, Revision> history = Revision.all(picture, deployment);
+        RolloutEntry rollout = picture.find(Kind.ROLLOUTS, deployment).orElse(null);
+        if (rollout != null && rollout.state() == RolloutEntry.State.ROLLING_BACK) {
+            return new DeploymentStatus(rollout.previous(), rollout);
+        }
+        return new DeploymentStatus(history.isEmpty() ? 0 : history.lastKey(), rollout);
+    }
+
+    /** Returns the revision that a VM runs, or null if that is unknown. */
+    public Integer revisionOf(Picture picture, VmEntry vm) {
+        int number = vm.runs(revision);
+        if (number != 0) {
+            return number;
+        }
+        // A restored VM runs the revision of the snapshot whose memory it has resumed.
+        return Optional.ofNullable(vm.awaitsHost() ? null : vm.spec().base())
+                .flatMap(snapshot -> picture.find(Kind.SNAPSHOTS, snapshot))
+                .filter(snapshot -> snapshot.spec().isSameVm(vm.spec()))
+                .map(SnapshotEntry::revision)
+                .orElse(null);
+    }
+
+    /** Whether a VM runs the wanted revision, or is stopped and will boot it. */
+    public boolean isUpToDate(VmEntry vm) {
+        return vm.boots(revision) == revision && vm.outdated().isEmpty();
+    }
+
+    /** Returns the registry keys, without their prefix, of the steps of a deployment's rolling update. */
+    public static List<String> stepKeys(Picture picture, String deployment) {
+        List<String> keys = new ArrayList<>(picture.all(Kind.ROLLOUT_STEPS).keySet());
+        keys.removeIf(key -> !key.startsWith(deployment + "/"));
+        return keys;
+    }
+}

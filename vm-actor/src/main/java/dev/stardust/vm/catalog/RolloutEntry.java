@@ -1,0 +1,69 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.vm.spec.Update;
+
+/**
+ * The value of {@code rollouts/DEPLOYMENT}: a deploy that is in progress, or an update that has halted. The next leader resumes it.
+ * Internal: not part of the supported API.
+ *
+ * @param id the id by which clients follow it
+ * @param update its rolling update, or null if all VMs change at once
+ * @param changes the change of each VM, as compressed JSON
+ * @param previous the deployment's last revision before it, or 0
+ * @param revision the revision that it deploys; equal to {@code previous} if the file is unchanged
+ * @param previousSize the earlier value of {@code deployments/DEPLOYMENT}, or null
+ * @param note how it came about, for the history
+ * @param failure why it rolls back or has halted, or null
+ */
+public record RolloutEntry(
+        String id,
+        State state,
+        Update update,
+        byte[] changes,
+        int previous,
+        int revision,
+        String previousSize,
+        String note,
+        String failure) {
+    /** How far a rollout is. */
+    public enum State {
+        UPDATING("updating"),
+        ROLLING_BACK("rolling back"),
+        HALTED("halted");
+
+        private final String label;
+
+        State(String label) {
+            this.label = label;
+        }
+
+        /** Returns the name that users see. */
+        public String label() {
+            return label;
+        }
+    }
+
+    /**
+     * The value of {@code rollout-steps/DEPLOYMENT/VM}: one VM of a rolling update.
+     *
+     * @param other the VM's next entry while the step is waiting, and its earlier entry afterwards
+     */
+    public record Step(Stage stage, VmEntry other) {}
+
+    /** How far a step is. */
+    public enum Stage {
+        WAITING,
+        WRITTEN,
+        HEALTHY
+    }
+
+    /** Whether a leader still has work to do for it. */
+    public boolean active() {
+        return state != State.HALTED;
+    }
+
+    /** Returns this rollout after a VM has failed. */
+    public RolloutEntry failed(State next, String why) {
+        return new RolloutEntry(id, next, update, changes, previous, revision, previousSize, note, why);
+    }
+}
