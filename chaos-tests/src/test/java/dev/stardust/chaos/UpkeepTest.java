@@ -384,7 +384,7 @@ class UpkeepTest {
         assertEquals("stopped", operator.of("app-2", "state"));
         operator.out("start app-3"); // One that runs in surplus is not counted as wanted.
         String listed = operator.out("deployment ls");
-        assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2\n.*"), listed);
+        assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2 +1 of 1\\s.*"), listed);
         operator.out("deployment rollback shop");
         assertEquals("running", operator.of("app-2", "state"));
         assertTrue(

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.stream.Stream;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -35,6 +34,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -112,14 +112,21 @@ final class Deployment {
         reached.forEach(step -> sent.add(step.vm()));
         // VMs that are not restarted need not wait for their turn.
         Stream<Step> unchanged = rollout.steps().stream()
-                .filter(step -> rollout.failure().isEmpty() && step.change().kind() != VmChange.Kind.RESTART && rollout.isDeferred(step));
-        after(each(unchanged, this::putForward), () -> go(
-                rollout.isResumed() ? steps.resume(reached, rollout.failure().orElse(null)) : steps.begin()));
+                .filter(step -> rollout.failure().isEmpty()
+                        && step.change().kind() != VmChange.Kind.RESTART
+                        && rollout.isDeferred(step));
+        after(
+                each(unchanged, this::putForward),
+                () -> go(
+                        rollout.isResumed()
+                                ? steps.resume(reached, rollout.failure().orElse(null))
+                                : steps.begin()));
         return over;
     }
 
     private static CompletionStage<Void> each(Stream<Step> steps, Function<Step, CompletionStage<Void>> work) {
-        return CompletableFuture.allOf(steps.map(step -> work.apply(step).toCompletableFuture()).toArray(CompletableFuture[]::new));
+        return CompletableFuture.allOf(
+                steps.map(step -> work.apply(step).toCompletableFuture()).toArray(CompletableFuture[]::new));
     }
 
     /** Continues once {@code written} is in the registry. A stored rollout must not act on what the next leader cannot know. */
@@ -472,12 +479,15 @@ final class Deployment {
         // A rolling update has taken back the VMs that it reached, and has not written the others.
         Stream<Step> written = rollout.rewritten().stream()
                 .filter(step -> step.change().kind() != VmChange.Kind.RESTART || !rollout.isDeferred(step));
-        return each(written, this::takeBack).thenCompose(done -> why.isEmpty()
-                ? write("taking new VMs back", rollout::undo)
-                : write("rolling back", picture -> rollout.rollBack(picture, why.get()))
-                        .thenCompose(back -> each(
-                                rollout.renumberedLater().stream(),
-                                step -> write("rolling back " + step.vm(), picture -> rollout.renumber(picture, step)))));
+        return each(written, this::takeBack)
+                .thenCompose(done -> why.isEmpty()
+                        ? write("taking new VMs back", rollout::undo)
+                        : write("rolling back", picture -> rollout.rollBack(picture, why.get()))
+                                .thenCompose(back -> each(
+                                        rollout.renumberedLater().stream(),
+                                        step -> write(
+                                                "rolling back " + step.vm(),
+                                                picture -> rollout.renumber(picture, step)))));
     }
 
     /** Those that new VMs brought from a snapshot: they would be in the way of the next try. */

@@ -345,7 +345,9 @@ public final class DeploymentPlan {
                 when.add(picture.unchanged(Kind.PLACEMENTS, step.vm()));
                 when.add(picture.unchanged(Kind.VMS, step.vm()));
                 then.addAll(Step.writing(step.before(), step.entry()));
-            } else if (!rollout.isLarge() && rollout.isDeferred(step) && step.before().revision() == null) {
+            } else if (!rollout.isLarge()
+                    && rollout.isDeferred(step)
+                    && step.before().revision() == null) {
                 // Without a number, a VM that an older version deployed would count as updated already.
                 when.add(picture.unchanged(Kind.VMS, step.vm()));
                 then.add(Kind.VMS.put(step.vm(), step.before().numbered(previous)));

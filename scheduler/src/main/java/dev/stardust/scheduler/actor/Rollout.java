@@ -57,12 +57,18 @@ final class Rollout {
         this(deployment, entry, steps, storable, null);
     }
 
-    private Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Map<String, Stage> found) {
+    private Rollout(
+            String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Map<String, Stage> found) {
         this.deployment = deployment;
         this.entry = entry;
         this.steps = List.copyOf(steps);
-        this.large = found == null && (steps.size() > MOST_STEPS
-                || steps.stream().mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES).sum() > MOST_BYTES);
+        this.large = found == null
+                && (steps.size() > MOST_STEPS
+                        || steps.stream()
+                                        .mapToLong(step ->
+                                                Kind.VMS.write(step.entry()).length() + STEP_BYTES)
+                                        .sum()
+                                > MOST_BYTES);
         this.stored = storable && !large;
         this.found = found;
     }
@@ -349,10 +355,13 @@ final class Rollout {
 
     /** Gives a VM that runs the earlier revision the number under which the rollback repeats that revision. */
     Change<Void> renumber(Picture now, Step step) {
-        return change(now, step, step.in(now)
-                .filter(there -> step.before() != null && there.boots(entry.previous()) == entry.previous())
-                .map(there -> List.of(Kind.VMS.put(step.vm(), there.numbered(entry.previous() + 1))))
-                .orElse(List.of()));
+        return change(
+                now,
+                step,
+                step.in(now)
+                        .filter(there -> step.before() != null && there.boots(entry.previous()) == entry.previous())
+                        .map(there -> List.of(Kind.VMS.put(step.vm(), there.numbered(entry.previous() + 1))))
+                        .orElse(List.of()));
     }
 
     /** Returns the operations that add a revision to a deployment's history and drop the oldest. */

@@ -6,8 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Change;
@@ -30,8 +28,9 @@ import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.SpecException;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -244,13 +243,19 @@ final class RolloutTest {
 
     @Test
     void aDeploymentThatFillsATransactionStillScales() throws Exception {
-        String labels = IntStream.range(0, 60).mapToObj(i -> "l" + i + ": " + "x".repeat(240)).collect(Collectors.joining(", "));
+        String labels = IntStream.range(0, 60)
+                .mapToObj(i -> "l" + i + ": " + "x".repeat(240))
+                .collect(Collectors.joining(", "));
         String text = file("", 50, 8).replace("}]", ", labels: {" + labels + "}}]");
         begin(text);
         DeploymentPlan plan = plan(text, Map.of("v", 100));
         Rollout rollout = plan.rollout("id");
         assertFalse(rollout.isStored());
-        assertEquals(50, plan.change(rollout).then().stream().filter(op -> op instanceof Op.Put put && put.key().startsWith("vms/")).count());
+        assertEquals(
+                50,
+                plan.change(rollout).then().stream()
+                        .filter(op -> op instanceof Op.Put put && put.key().startsWith("vms/"))
+                        .count());
         assertEquals(50, rollout.steps().stream().filter(rollout::isDeferred).count());
     }
 
