@@ -231,6 +231,19 @@ class UpkeepTest {
     }
 
     @Test
+    void aVmThatADrainStoppedRestartsWhenItsHostIsReady() throws Exception {
+        operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
+        try {
+            operator.out("drain node-3 --deadline 0s");
+            operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; a restart follows");
+        } finally {
+            operator.out("node ready node-3");
+        }
+        operator.await("/vms/loyal", "state", "running");
+        operator.out("rm --force loyal");
+    }
+
+    @Test
     void aDryRunThroughTheApiDeploysNothing() {
         JsonNode job = cluster.api().postText("/deployments?dry-run=true", file("dry", "", "name: dry"), Map.of());
         assertEquals(
@@ -382,6 +395,7 @@ class UpkeepTest {
 
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
+        assertEquals("deployment shop no longer includes it", operator.of("app-2", "reason"));
         operator.out("start app-3"); // One that runs in surplus is not counted as wanted.
         String listed = operator.out("deployment ls");
         assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2 +1 of 1\\s.*"), listed);

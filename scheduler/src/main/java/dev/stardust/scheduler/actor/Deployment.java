@@ -11,6 +11,7 @@ import dev.stardust.scheduler.actor.DeploymentSteps.Order;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
@@ -287,7 +288,7 @@ final class Deployment {
                         : takeBack(step).thenCompose(written -> done(step));
             case REMOVE -> act(step.vm(), step.place(), HostActor.Verb.REMOVE);
             case STOP ->
-                where(step, picture -> act(step.vm(), picture.placed(step.vm()), HostActor.Verb.END))
+                where(step, picture -> stop(step, picture.placed(step.vm())))
                         .thenApply(reply -> reply.code() == ErrorCode.NOT_FOUND ? VmReply.done(step.vm()) : reply);
             case RUN_AS ->
                 step.change().kind() == VmChange.Kind.RESTART && rollout.isDeferred(step)
@@ -420,6 +421,15 @@ final class Deployment {
                         told -> new HostActor.StartVm(
                                 step.vm(), entry.spec(), step.place().epoch(), told))
                 .exceptionally(failure -> HostDesk.failed(step.vm(), failure));
+    }
+
+    private CompletionStage<VmReply> stop(Step step, Placement place) {
+        StopCause cause = StopCause.droppedFrom(step.entry().deployment());
+        return hosts.tell(
+                place.host(),
+                step.vm(),
+                startTimeout,
+                told -> new HostActor.Act(step.vm(), HostActor.Verb.END, null, cause, told));
     }
 
     private CompletionStage<VmReply> act(String vm, Placement place, HostActor.Verb verb) {

@@ -6,6 +6,7 @@ import dev.stardust.scheduler.placement.DrainPlan.Fate;
 import dev.stardust.scheduler.placement.DrainPlan.Step;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
@@ -56,10 +57,14 @@ final class Drains {
         }
         triedMs.keySet().retainAll(picture.placements().entrySet());
         List<Step> steps = DrainPlan.of(picture, host, views, nowMs);
+        StopCause cause = StopCause.drainOf(picture.hostName(host));
         steps.stream()
                 .filter(step -> step.fate() == Fate.STOPS)
                 .forEach(step -> hosts.tell(
-                        host, step.vm(), STOP_TIMEOUT, told -> new HostActor.Act(step.vm(), HostActor.Verb.END, told)));
+                        host,
+                        step.vm(),
+                        STOP_TIMEOUT,
+                        told -> new HostActor.Act(step.vm(), HostActor.Verb.END, null, cause, told)));
         Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
         List<Step> next = steps.stream()
                 .filter(step -> step.fate() == Fate.QUEUED && Math.abs(nowMs - tried.apply(step)) >= AGAIN_MS)

@@ -4,6 +4,7 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.Care;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -54,6 +55,10 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public boolean mayStart(VmRecord vm) {
+        if (vm.wasStoppedFor(StopCause.Kind.DRAIN)
+                && catalog.now().find(Kind.DRAINS, host).isPresent()) {
+            return false;
+        }
         return (!isGuarded(vm) || fence.allows()) && !catalog.now().mayRunAhead(vm.name());
     }
 

@@ -210,10 +210,9 @@ public final class FailoverPlan {
                     Kind.LEFT_BEHIND.put(
                             dead + "/" + vm, Long.toString(step.from().epoch()))));
             for (VolumeMount volume : step.entry().spec().extras().volumes()) {
-                String origin = picture.find(Kind.VOLUMES, volume.name())
-                        .map(VolumeEntry::origin)
-                        .orElse(null);
-                then.add(Kind.VOLUMES.put(volume.name(), new VolumeEntry(step.to(), volume.sizeMib(), origin)));
+                VolumeEntry known = picture.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(dead, 0));
+                then.add(
+                        Kind.VOLUMES.put(volume.name(), known.movedTo(step.to()).sized(volume.sizeMib())));
             }
         }
         return new Change<>(when, then, going);
