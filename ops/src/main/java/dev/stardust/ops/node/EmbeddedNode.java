@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.NodeOperations;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
@@ -10,8 +11,6 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.worker.InProcessWorkers;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 
@@ -51,11 +50,17 @@ public final class EmbeddedNode implements AutoCloseable {
      * @param words what fills the braces of the operation's path: name, value, name, value
      */
     public <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Q body, String... words) {
-        Map<String, List<String>> named = new HashMap<>();
-        for (int i = 0; i < words.length; i += 2) {
-            named.put(words[i], List.of(words[i + 1]));
-        }
-        return service.routes().ask(operation, Call.of(body, named));
+        return service.routes().ask(operation, Call.of(body, OperationsAdapter.parameters(words)));
+    }
+
+    /**
+     * Returns the node's operations as methods with JSON responses.
+     *
+     * @deprecated Use {@link #ask}, which is typed and reaches all operations.
+     */
+    @Deprecated
+    public NodeOperations operations() {
+        return new OperationsAdapter(service.routes());
     }
 
     /** What the registry of its cluster says. */
