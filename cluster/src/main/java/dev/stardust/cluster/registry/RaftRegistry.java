@@ -13,7 +13,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.slf4j.Logger;
@@ -175,9 +177,22 @@ public final class RaftRegistry implements Registry, AutoCloseable {
      * minute, for example because the peer cannot be reached.
      */
     public CompletionStage<Role> addPeer(String peerId, String address) {
+        return addPeer(peerId, address, () -> false);
+    }
+
+    /** The same, but once {@code cancelled} is true the peer is left out, or removed again, and the stage fails. */
+    public CompletionStage<Role> addPeer(String peerId, String address, BooleanSupplier cancelled) {
         RaftPeer peer = RaftHost.toRaft(new RaftSettings.Peer(peerId, address));
-        return members.change(now -> now.with(peer, settings.maxVoters()), MEMBERS_DEADLINE_MS, "adding peer " + peerId)
-                .thenApply(now -> now.votes(peerId) ? Role.VOTER : Role.LISTENER);
+        return members.change(
+                        now -> cancelled.getAsBoolean() ? now.without(peerId) : now.with(peer, settings.maxVoters()),
+                        MEMBERS_DEADLINE_MS,
+                        "adding peer " + peerId)
+                .thenApply(now -> {
+                    if (!now.has(peerId)) {
+                        throw new RegistryException("adding peer " + peerId + " was cancelled");
+                    }
+                    return now.votes(peerId) ? Role.VOTER : Role.LISTENER;
+                });
     }
 
     /**
@@ -238,6 +253,14 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 .flatMap(now -> now.voters().stream())
                 .map(peer -> peer.getId().toString())
                 .sorted()
+                .toList();
+    }
+
+    /** Voters and listeners, as far as this node knows. */
+    public List<RaftSettings.Peer> peers() {
+        return host.configuration().map(RaftMembers.Membership::of).stream()
+                .flatMap(now -> Stream.concat(now.voters().stream(), now.listeners().stream()))
+                .map(peer -> new RaftSettings.Peer(peer.getId().toString(), peer.getAddress()))
                 .toList();
     }
 

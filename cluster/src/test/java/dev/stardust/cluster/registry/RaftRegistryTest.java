@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.apache.ratis.client.RaftClient;
 import org.apache.ratis.conf.RaftProperties;
@@ -454,6 +455,18 @@ class RaftRegistryTest {
                 one.commit(TestPeers.put("k", "by one voter of two")).toCompletableFuture();
         assertThrows(ExecutionException.class, () -> get(write));
         assertEquals(List.of(), newcomer.voters(), "it has been sent no log");
+    }
+
+    @Test
+    void aPeerWhoseAdditionIsCancelledMeanwhileIsRemovedAgain() throws Exception {
+        RaftRegistry one = peers.cluster(1).get(0);
+        peers.start(peers.joining("n2"));
+        AtomicBoolean asked = new AtomicBoolean();
+        ExecutionException e = assertThrows(
+                ExecutionException.class,
+                () -> get(one.addPeer("n2", peers.address("n2"), () -> asked.getAndSet(true))));
+        assertEquals("adding peer n2 was cancelled", e.getCause().getMessage());
+        assertEquals(List.of(new RaftSettings.Peer("n1", peers.address("n1"))), one.peers());
     }
 
     private long logStart(String id) {

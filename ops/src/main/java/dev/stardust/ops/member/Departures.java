@@ -86,9 +86,12 @@ public record Departures(Member member) {
     /** Gives up a host that does not live; tells what was lost with it. */
     public Held remove(String name, boolean force) {
         Picture picture = current();
-        if (!picture.hosts().containsKey(name) && member.registry().voters().contains(name)) {
-            done(member.registry().removePeer(name, picture.living())); // It died while it left, or joined.
-            return Held.on(picture, name);
+        for (IncompleteHost incomplete :
+                IncompleteHost.all(picture, member.registry().peers())) {
+            if (incomplete.name().equals(name) || incomplete.id().equals(name)) {
+                done(incomplete.remove(member.catalog(), member.registry()));
+                return Held.on(picture, incomplete.id());
+            }
         }
         String host = picture.hostNamed(name);
         requireAway(picture, host);

@@ -25,7 +25,7 @@ public final class HostNames {
 
     /** Keeps a name for a host that joins now; it is free again after a while unless that host {@link #take takes} it. */
     public CompletionStage<Void> reserve(String name, String hostId) {
-        String lease = "joining-" + hostId;
+        String lease = leaseOf(hostId);
         return catalog.change("keeping the name " + name, picture -> {
             requireFree(picture, name, hostId);
             return new Change<>(
@@ -35,6 +35,11 @@ public final class HostNames {
                             new Op.Put(Kind.HOST_NAMES.key(name), hostId, lease)),
                     null);
         });
+    }
+
+    /** The lease that a reservation ends with. */
+    static String leaseOf(String hostId) {
+        return "joining-" + hostId;
     }
 
     /** Gives a host its name for good, in one transaction with other changes. */
@@ -62,11 +67,18 @@ public final class HostNames {
                     "host " + name + " was removed from its cluster: start a node with an empty data folder");
         }
         String holder = picture.all(Kind.HOST_NAMES).getOrDefault(name, hostId);
+        if (!holder.equals(hostId) && !picture.hosts().containsKey(holder)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "the name " + name
+                            + " is reserved for another node that is joining. If that join was interrupted, run"
+                            + " 'stardust node rm " + name
+                            + "' on a member. Otherwise start this node with another --name.");
+        }
         if (!holder.equals(hostId) || isOfAnother(picture, name, hostId)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "there is a host named " + name
-                            + " already, or one that joins just now: start the node with another --name");
+                    "there is a host named " + name + " already: start the node with another --name");
         }
     }
 

@@ -32,6 +32,11 @@ public record Identity(String hostId, String cluster, String peerId, long genera
         if (Files.exists(file)) {
             return SealedJson.read(file, KIND, VERSION, Identity.class);
         }
+        return create(data, name);
+    }
+
+    /** Gives a data directory a new host id, outside any cluster. */
+    public static Identity create(Path data, String name) throws IOException {
         byte[] random = new byte[4];
         new SecureRandom().nextBytes(random);
         Identity identity = new Identity(name + "-" + HexFormat.of().formatHex(random), "", "");

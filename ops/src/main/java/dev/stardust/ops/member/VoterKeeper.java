@@ -13,7 +13,10 @@ import java.util.Map;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
-/** On the leader: gives the vote of a host that stays dead to one that lives. One that was stopped on purpose keeps it. */
+/**
+ * On the leader: gives the vote of a host that stays dead to one that lives. One that was stopped on purpose keeps it. Also removes the
+ * Raft peers that interrupted joins and leaves have left behind.
+ */
 final class VoterKeeper implements AutoCloseable {
     private static final long LOOK_MS = 2_000;
 
@@ -22,6 +25,7 @@ final class VoterKeeper implements AutoCloseable {
     private final EventLog events;
     private final ScheduledExecutorService thread = Daemons.one("voters");
     private final Map<String, Long> deadSinceNs = new HashMap<>();
+    private final Map<IncompleteHost, Long> abandonedSinceNs = new HashMap<>();
 
     VoterKeeper(RaftRegistry registry, Catalog catalog, EventLog events) {
         this.registry = registry;
@@ -31,7 +35,27 @@ final class VoterKeeper implements AutoCloseable {
     }
 
     private void look() {
-        Picture picture = catalog.now();
+        replaceDeadVoters(catalog.now());
+        removeAbandonedPeers(catalog.now());
+    }
+
+    private void removeAbandonedPeers(Picture picture) {
+        List<IncompleteHost> abandoned = IncompleteHost.all(picture, registry.peers()).stream()
+                .filter(host -> !host.joining())
+                .toList();
+        abandonedSinceNs.keySet().retainAll(abandoned);
+        long nowNs = System.nanoTime();
+        for (IncompleteHost host : abandoned) {
+            long ms = TimeUnit.NANOSECONDS.toMillis(nowNs - abandonedSinceNs.computeIfAbsent(host, first -> nowNs));
+            if (ms >= ClusterSetting.VOTER_AFTER.ms(picture)
+                    && registry.leaderTerm().isPresent()) {
+                host.remove(catalog, registry).toCompletableFuture().join();
+                events.add("host", host.name(), "removed: its join or leave was never completed");
+            }
+        }
+    }
+
+    private void replaceDeadVoters(Picture picture) {
         List<String> voters = registry.voters();
         List<String> dead = voters.stream()
                 .filter(host -> picture.hosts().containsKey(host) && picture.stateOf(host) == HostState.DEAD)

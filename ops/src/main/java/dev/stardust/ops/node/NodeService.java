@@ -161,7 +161,7 @@ final class NodeService implements AutoCloseable {
             if (secure || settings.needsTls()) {
                 keys.adopt(Authority.make(uuid, Instant.now()));
             }
-            seat.found(seat.identity().inCluster(uuid, seat.identity().hostId()), List.of());
+            seat.found(seat.identityIn(uuid, 0), List.of());
             return uuid;
         });
     }
@@ -192,11 +192,7 @@ final class NodeService implements AutoCloseable {
             throw new ClusterException(
                     ErrorCode.REFUSED, "that cluster speaks TLS: join with a --token of 'stardust cluster token'");
         }
-        seat.join(
-                seat.identity()
-                        .inCluster(cluster.uuid(), seat.identity().hostId())
-                        .inGeneration(sponsor.generation()),
-                sponsor);
+        seat.join(seat.identityIn(cluster.uuid(), sponsor.generation()), sponsor);
         return cluster.uuid();
     }
 

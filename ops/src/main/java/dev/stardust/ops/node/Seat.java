@@ -17,8 +17,10 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -147,6 +149,20 @@ final class Seat implements AutoCloseable {
     synchronized void renew() throws IOException, InterruptedException {
         vacate();
         resume();
+    }
+
+    /**
+     * Returns the identity with which a node outside any cluster enters this one. The Raft state of a failed attempt with another cluster
+     * is deleted. The node then takes a new id, because that cluster may count the old one as a voter.
+     */
+    synchronized Identity identityIn(String cluster, long generation) throws IOException {
+        Identity next = identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
+        Path raft = next.raftFolder(settings.data());
+        if (Files.exists(raft) && !Files.exists(raft.resolve(next.group().toString()))) {
+            FileTree.delete(raft);
+            identity = Identity.create(settings.data(), settings.name());
+        }
+        return identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
     }
 
     /** Makes a registry of itself alone, with these entries, and takes its place in that. */

@@ -285,8 +285,8 @@ public final class Nodes {
     /**
      * A host.
      *
-     * @param state {@code alive}, {@code stopped} or {@code dead}
-     * @param role {@code leader}, {@code voter} or {@code listener} of the registry
+     * @param state {@code alive}, {@code stopped} or {@code dead}; {@code joining} or {@code incomplete} for a node that is not a full member
+     * @param role {@code leader}, {@code voter} or {@code listener} of the registry; {@code none} early in a join
      * @param reason why it is not alive or takes no VMs, or empty
      */
     public record Host(

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.HostNames;
+import dev.stardust.ops.member.IncompleteHost;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Nodes;
@@ -29,6 +30,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** What a member answers about the cluster and its hosts. */
 final class ClusterRoutes {
@@ -60,7 +62,10 @@ final class ClusterRoutes {
         Member member = node.get();
         return new HostNames(member.catalog())
                 .reserve(newcomer.name() == null ? "" : newcomer.name(), host)
-                .thenCompose(reserved -> member.registry().addPeer(host, raft))
+                .thenCompose(reserved -> member.registry().addPeer(host, raft, () -> member.catalog()
+                        .now()
+                        .find(Kind.REMOVED, host)
+                        .isPresent()))
                 .thenApply(role -> new Admitted(role.name().toLowerCase(Locale.ROOT)));
     }
 
@@ -158,10 +163,30 @@ final class ClusterRoutes {
         return shown(member, cutOff).thenApply(picture -> {
             List<String> voters = member.registry().voters();
             String leader = member.registry().leader().orElse("");
-            return HostView.of(picture).stream()
-                    .map(view -> host(member, picture, view, role(view.id(), leader, voters), cutOff))
+            return Stream.concat(
+                            HostView.of(picture).stream()
+                                    .map(view -> host(member, picture, view, role(view.id(), leader, voters), cutOff)),
+                            IncompleteHost.all(picture, member.registry().peers()).stream()
+                                    .map(host -> incomplete(host, role(host.id(), leader, voters))))
                     .toArray(Host[]::new);
         });
+    }
+
+    private static Host incomplete(IncompleteHost host, String role) {
+        String reason = (host.joining() ? "if its join was interrupted, run" : "its join or leave was interrupted: run")
+                + " 'stardust node rm " + host.name() + "'";
+        return new Host(
+                host.id(),
+                host.name(),
+                host.joining() ? "joining" : "incomplete",
+                host.address(),
+                host.address().isEmpty() ? "none" : role,
+                0,
+                0,
+                0,
+                0,
+                "",
+                reason);
     }
 
     private static String role(String host, String leader, List<String> voters) {

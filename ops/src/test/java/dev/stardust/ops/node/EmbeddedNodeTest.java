@@ -1,16 +1,21 @@
 package dev.stardust.ops.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.member.HostNames;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
@@ -25,6 +30,7 @@ import java.util.Random;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -87,6 +93,96 @@ class EmbeddedNodeTest {
     }
 
     @Test
+    @Order(1)
+    void aProgramForTheOldOperationsStillWorks() throws Exception {
+        OperationsProgram.useCluster(one, two, folder);
+    }
+
+    @Test
+    @Order(1)
+    void theNameOfAnInterruptedJoinIsListedAndCanBeFreed() throws Exception {
+        HostNames names = new HostNames(one.catalog());
+        await(names.reserve("early", "early-1"));
+        assertEquals(List.of("early joining none "), incompleteHosts());
+        String why = refusal(two.ask(Nodes.ADMIT, new Nodes.Newcomer("early-2", "early", "127.0.0.1:1")));
+        assertTrue(why.contains("'stardust node rm early'"), why);
+
+        await(two.ask(Nodes.REMOVE, null, "host", "early"));
+        assertEquals(List.of(), incompleteHosts());
+        why = refusal(names.take("early", "early-1", List.of()));
+        assertTrue(why.contains("was removed"), why);
+        await(names.reserve("early", "early-2"));
+        await(one.ask(Nodes.REMOVE, null, "host", "early-2"));
+    }
+
+    @Test
+    @Order(1)
+    void theVoteOfAnInterruptedJoinIsListedAndCanBeRemoved() throws Exception {
+        String api = interruptJoinAsVoter("late");
+        assertEquals(List.of("late joining voter " + api), incompleteHosts());
+
+        await(one.ask(Nodes.REMOVE, null, "host", "late"));
+        assertEquals(List.of(), incompleteHosts());
+        assertEquals(2, one.service().member().registry().voters().size());
+    }
+
+    @Test
+    @Order(1)
+    void theLeaderRemovesTheVoteOfAJoinThatIsNeverCompleted() throws Exception {
+        String api = interruptJoinAsVoter("lost");
+        write(new Op.LeaseEnd("joining-lost-1", "expired"));
+        assertEquals(List.of("lost-1 incomplete voter " + api), incompleteHosts());
+
+        write(Kind.SETTINGS.put("voter-after", "1"));
+        LocalCluster.await(
+                "its vote is gone",
+                1_000 * LIMIT_S,
+                () -> one.service().member().registry().voters().size() == 2);
+        write(Kind.SETTINGS.delete("voter-after"));
+        assertEquals(List.of(), incompleteHosts());
+    }
+
+    @Test
+    @Order(1)
+    void aNodeWhoseJoinWasRefusedCanCreateItsOwnCluster() throws Exception {
+        try (EmbeddedNode namesake = start("two", folder.resolve("namesake"), "--hypervisor", "qemu")) {
+            String why = refusal(namesake.join(one));
+            assertTrue(why.contains("there is a host named two already"), why);
+            String before = await(namesake.ask(Nodes.SELF, null)).id();
+
+            await(namesake.ask(Nodes.INIT, null));
+            assertEquals(1, await(namesake.ask(Nodes.CLUSTER, null)).alive());
+            assertNotEquals(before, idOf(namesake), "the first cluster may know that id");
+        }
+    }
+
+    /** Joins as far as a node gets before it writes its host entry. Returns the address that its API would have. */
+    private static String interruptJoinAsVoter(String name) throws Exception {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", LocalCluster.freePortBase(1));
+        String id = name + "-1";
+        RaftRegistry peer = RaftRegistry.start(RaftSettings.joining(
+                id, address.raft(), one.service().member().identity().group(), folder.resolve(name)));
+        try (peer) {
+            await(one.ask(Nodes.ADMIT, new Nodes.Newcomer(id, name, address.raft())));
+        }
+        return address.host() + ":" + address.httpPort();
+    }
+
+    private static List<String> incompleteHosts() throws Exception {
+        await(one.catalog().current());
+        return Stream.of(await(one.ask(Nodes.HOSTS, null)))
+                .filter(host -> !List.of("one", "two").contains(host.name()))
+                .map(host -> String.join(" ", host.name(), host.state(), host.role(), host.address()))
+                .toList();
+    }
+
+    private static String refusal(CompletionStage<?> stage) {
+        return assertThrows(ExecutionException.class, () -> await(stage))
+                .getCause()
+                .getMessage();
+    }
+
+    @Test
     @Order(2)
     void noHostMakesAnAuthorityOnceAnotherHasBegunTo() throws Exception {
         write(Kind.SETTINGS.put("secured-by", idOf(one)));
@@ -124,13 +220,18 @@ class EmbeddedNodeTest {
     }
 
     private static EmbeddedNode start(String name) throws IOException {
-        return EmbeddedNode.start(
+        return start(name, folder.resolve(name));
+    }
+
+    private static EmbeddedNode start(String name, Path data, String... more) throws IOException {
+        Stream<String> flags = Stream.of(
                 "--data",
-                folder.resolve(name).toString(),
+                data.toString(),
                 "--name",
                 name,
                 "--port-base",
                 Integer.toString(LocalCluster.freePortBase(1)));
+        return EmbeddedNode.start(Stream.concat(flags, Stream.of(more)).toArray(String[]::new));
     }
 
     private static ObjectNode vm(String name, String args) {
