@@ -3,6 +3,7 @@ package dev.stardust.chaos.soak;
 import static dev.stardust.chaos.ToolException.require;
 
 import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
@@ -15,6 +16,7 @@ import dev.stardust.vm.actor.TestGuest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,43 +33,91 @@ final class UpgradeCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final int BEAT_MS = 30_000;
     private static final String LINUX = "linux";
+    private static final List<String> COMMITS = List.of(Version.FIRST, Version.PREVIOUS);
 
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description =
-                    "a built checkout of commit " + Version.FIRST + "; without it one is made, which takes minutes")
-    private Path from;
+            description = "Use this built checkout of commit " + Version.FIRST + " or " + Version.PREVIOUS
+                    + "; may be repeated. A commit without one is built, which takes minutes.")
+    private List<Path> from = new ArrayList<>();
+
+    @Option(
+            names = "--only",
+            paramLabel = "COMMIT",
+            description = "Upgrade from this commit only (default: from both).")
+    private String only;
 
     private final Map<String, Version> versions = new HashMap<>();
-    private final ReportTable steps = new ReportTable("", "ms");
+    private final ReportTable steps = new ReportTable("from", "step", "ms");
     private LocalCluster cluster;
     private Version today;
+    private String commit;
     private String kernel;
     private int deployments;
 
     @Override
     public Integer call() throws IOException {
+        if (only != null && !COMMITS.contains(only)) {
+            throw new ToolException(ToolException.USAGE, "--only must be one of " + COMMITS + ", not '" + only + "'");
+        }
+        Map<String, Version> built = builtCheckouts();
+        List<String> commits = only == null ? COMMITS : List.of(only);
         String machine = MachineDescription.text();
-        try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-upgrade-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version older =
-                    from == null ? Version.build(Version.FIRST, folder.resolve(Version.FIRST)) : Version.in(from);
-            today = Version.today();
-            kernel = TestGuest.extract(folder).toString();
-            cluster = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));
-            upgrade(older);
+        today = Version.today();
+        for (String next : commits) {
+            commit = next;
+            testFrom(built.get(commit));
         }
         new Report("soak-upgrade", "Upgrade of a running cluster", "./stardust soak upgrade", System.out)
                 .add(machine)
-                .add("Three nodes of commit " + Version.FIRST
-                        + " on this machine, with VMs, become nodes of today one after the"
-                        + " other. Each time their guests' threads are the same before and after, their clocks go on, and"
+                .add("Three nodes of commit " + String.join(", then three of ", commits)
+                        + ", with VMs, are upgraded one after the other on this machine."
+                        + " Their guests keep running in the same threads, and"
                         + " nodes of both versions run, show, move, stop, start and remove each other's VMs.")
                 .add(steps)
                 .write(Report.home());
         return 0;
+    }
+
+    private Map<String, Version> builtCheckouts() throws IOException {
+        Map<String, Version> built = new HashMap<>();
+        for (Path folder : from) {
+            Version version = Version.in(folder);
+            built.put(
+                    COMMITS.stream()
+                            .filter(version::isAt)
+                            .findFirst()
+                            .orElseThrow(() -> new ToolException(
+                                    ToolException.USAGE,
+                                    "--from " + folder + " must be a checkout of one of " + COMMITS)),
+                    version);
+        }
+        return built;
+    }
+
+    /** @param built null to build the commit first */
+    private void testFrom(Version built) throws IOException {
+        try (Teardown teardown = new Teardown()) {
+            Path folder = Files.createTempDirectory("stardust-upgrade-");
+            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Version older = built == null ? Version.build(commit, folder.resolve(commit)) : built;
+            JavaCompatibility java = new JavaCompatibility(today, folder);
+            if (commit.equals(Version.FIRST)) {
+                step("a program that embeds nodes runs with the current jars", () -> {
+                    java.runEmbeddingProgram(older);
+                    return null;
+                });
+            } else {
+                step("japicmp finds no incompatible change", () -> {
+                    java.compareJars(older);
+                    return null;
+                });
+            }
+            kernel = TestGuest.extract(folder).toString();
+            cluster = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));
+            upgrade(older);
+        }
     }
 
     private void upgrade(Version older) throws IOException {
@@ -135,6 +185,10 @@ final class UpgradeCommand implements Callable<Integer> {
         run(asked, "run", "--name", vm, "--memory", "32MiB", "--kernel", kernel, "--host", on.name());
     }
 
+    private int memoryMib(Member asked, String vm) {
+        return cluster.client(asked).get("/vms/" + vm).path("memoryMib").asInt();
+    }
+
     private long uptimeS(Member asked) {
         return (long) Double.parseDouble(
                 run(asked, "exec", LINUX, "cat", "/proc/uptime").strip().split(" ")[0]);
@@ -180,6 +234,13 @@ final class UpgradeCommand implements Callable<Integer> {
             run(asked, "logs", "guest");
             run(asked, "stop", "guest");
             run(asked, "start", "guest");
+            if (!commit.equals(Version.FIRST)) {
+                String snapshot = "guest-at-" + deployments;
+                run(asked, "snapshot", "create", "guest", "--name", snapshot);
+                run(there, "snapshot", "restore", "guest", snapshot);
+                run(asked, "explain", "guest");
+                run(asked, "events", "guest");
+            }
             run(asked, "rm", "--force", "guest");
             uptimeS(asked);
             String deployment = "web" + ++deployments;
@@ -189,6 +250,13 @@ final class UpgradeCommand implements Callable<Integer> {
                     "name: %s\nvms:\n  - {name: %s, kernel: %s, memory: 32MiB, count: 2}\n"
                             .formatted(deployment, deployment, kernel));
             run(asked, "deploy", file.toString());
+            if (!commit.equals(Version.FIRST)) {
+                Files.writeString(file, Files.readString(file).replace("32MiB", "48MiB"));
+                run(there, "deploy", file.toString());
+                require(memoryMib(asked, deployment + "-2") == 48, deployment + " was not updated");
+                run(asked, "deployment", "rollback", deployment);
+                require(memoryMib(there, deployment + "-2") == 32, deployment + " was not rolled back");
+            }
             run(there, "rm", "--force", deployment + "-1");
             run(there, "rm", "--force", deployment + "-2");
         }
@@ -200,10 +268,10 @@ final class UpgradeCommand implements Callable<Integer> {
     }
 
     private Member step(String what, Step step) throws IOException {
-        System.out.println(what);
+        System.out.println("from " + commit + ": " + what);
         long beganNs = System.nanoTime();
         Member result = step.run();
-        steps.row(what, Long.toString((System.nanoTime() - beganNs) / 1_000_000));
+        steps.row(commit, what, Long.toString((System.nanoTime() - beganNs) / 1_000_000));
         return result;
     }
 }

@@ -18,6 +18,9 @@ public record Version(Path home, String classPath) {
     /** The oldest commit whose users have a promise. */
     public static final String FIRST = "3ffc889";
 
+    /** The newest such commit. Its public Java API is kept. */
+    static final String PREVIOUS = "99c1a1f";
+
     private static final int GIT_S = 120;
     private static final int BUILD_S = 3_600;
     private static final int COMMAND_S = 300;
@@ -41,6 +44,12 @@ public record Version(Path home, String classPath) {
         External.run(GIT_S, List.of("git", "-C", folder.toString(), "checkout", "-q", commit));
         External.run(BUILD_S, List.of(folder.resolve("stardust").toString(), "build"));
         return in(folder);
+    }
+
+    /** Whether its directory is a checkout of this commit. */
+    boolean isAt(String commit) {
+        return External.run(GIT_S, List.of("git", "-C", home.toString(), "rev-parse", "HEAD"))
+                .startsWith(commit);
     }
 
     /** The command line of a node of today as one of this version. */

@@ -1,0 +1,111 @@
+package dev.stardust.chaos.soak;
+
+import static dev.stardust.chaos.ToolException.require;
+
+import dev.stardust.chaos.External;
+import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Checks that Java programs which were compiled against an older version work with the current one. */
+final class JavaCompatibility {
+    private static final String JAPICMP_POM =
+            """
+            <project>
+              <modelVersion>4.0.0</modelVersion>
+              <groupId>dev.stardust</groupId>
+              <artifactId>api-check</artifactId>
+              <version>1</version>
+              <dependencies>
+                <dependency>
+                  <groupId>com.github.siom79.japicmp</groupId>
+                  <artifactId>japicmp</artifactId>
+                  <version>0.27.0</version>
+                </dependency>
+              </dependencies>
+            </project>
+            """;
+    private static final String CLASS_PATH_GOAL =
+            "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
+    private static final String PROGRAM = "dev.stardust.ops.node.OperationsProgram";
+    private static final int LIMIT_S = 600;
+
+    private final Version current;
+    private final Path folder;
+
+    /** @param folder for temporary files */
+    JavaCompatibility(Version current, Path folder) {
+        this.current = current;
+        this.folder = folder;
+    }
+
+    /** Fails with japicmp's report if a public or protected type or member of the older jars is gone or incompatible. */
+    void compareJars(Version older) throws IOException {
+        List<String> oldJars = moduleJars(older);
+        require(!oldJars.isEmpty(), "found no module jars on the class path of " + older.home());
+        External.run(
+                LIMIT_S,
+                List.of(
+                        jdkTool("java"),
+                        "-cp",
+                        fetchJapicmp(),
+                        "japicmp.JApiCmp",
+                        "--old",
+                        String.join(";", oldJars),
+                        "--new",
+                        String.join(";", moduleJars(current)),
+                        "--old-classpath",
+                        older.classPath(),
+                        "--new-classpath",
+                        current.classPath(),
+                        "--ignore-missing-classes",
+                        "--only-incompatible",
+                        "--error-on-binary-incompatibility"));
+    }
+
+    private static List<String> moduleJars(Version version) {
+        return Stream.of(version.classPath().split(":"))
+                .filter(jar -> jar.endsWith("-SNAPSHOT.jar"))
+                .toList();
+    }
+
+    /** Returns the class path of japicmp. Only this check needs it, so it is not a dependency of the build. */
+    private String fetchJapicmp() throws IOException {
+        Path pom = Files.writeString(folder.resolve("japicmp.xml"), JAPICMP_POM);
+        Path classPath = folder.resolve("japicmp.classpath");
+        External.run(
+                LIMIT_S,
+                List.of("mvn", "-B", "-q", "-f", pom.toString(), CLASS_PATH_GOAL, "-Dmdep.outputFile=" + classPath));
+        return Files.readString(classPath).strip();
+    }
+
+    /** Compiles a program that embeds nodes against the older version, and runs it with the current jars. */
+    void runEmbeddingProgram(Version older) throws IOException {
+        Path classes = Files.createDirectory(folder.resolve("program"));
+        Path source = current.home().resolve("ops/src/test/java/" + PROGRAM.replace('.', '/') + ".java");
+        External.run(
+                LIMIT_S,
+                List.of(
+                        jdkTool("javac"),
+                        "-proc:none",
+                        "-cp",
+                        older.classPath(),
+                        "-d",
+                        classes.toString(),
+                        source.toString()));
+        List<String> command = new ArrayList<>(List.of(jdkTool("java")));
+        command.addAll(JvmOptions.ofNative());
+        command.addAll(List.of("-cp", classes + ":" + current.classPath(), PROGRAM));
+        command.addAll(List.of(classes.toString(), Integer.toString(LocalCluster.freePortBase(2))));
+        External.run(LIMIT_S, command);
+    }
+
+    private static String jdkTool(String name) {
+        return Path.of(System.getProperty("java.home"), "bin", name).toString();
+    }
+}
