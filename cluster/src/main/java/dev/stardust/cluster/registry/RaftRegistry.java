@@ -8,8 +8,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -183,10 +185,18 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     /** The same, but once {@code cancelled} is true the peer is left out, or removed again, and the stage fails. */
     public CompletionStage<Role> addPeer(String peerId, String address, BooleanSupplier cancelled) {
         RaftPeer peer = RaftHost.toRaft(new RaftSettings.Peer(peerId, address));
+        // Ratis finds that a new peer has caught up only by sending it an entry. After a failed attempt the peer may
+        // have them all.
+        Future<?> entries = thread.scheduleWithFixedDelay(
+                () -> commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of())),
+                CHECK_MS,
+                CHECK_MS,
+                TimeUnit.MILLISECONDS);
         return members.change(
                         now -> cancelled.getAsBoolean() ? now.without(peerId) : now.with(peer, settings.maxVoters()),
                         MEMBERS_DEADLINE_MS,
                         "adding peer " + peerId)
+                .whenComplete((now, failure) -> entries.cancel(false))
                 .thenApply(now -> {
                     if (!now.has(peerId)) {
                         throw new RegistryException("adding peer " + peerId + " was cancelled");

@@ -22,9 +22,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.apache.ratis.client.RaftClient;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.exceptions.ReconfigurationTimeoutException;
 import org.apache.ratis.protocol.exceptions.StateMachineException;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -467,6 +471,31 @@ class RaftRegistryTest {
                 () -> get(one.addPeer("n2", peers.address("n2"), () -> asked.getAndSet(true))));
         assertEquals("adding peer n2 was cancelled", e.getCause().getMessage());
         assertEquals(List.of(new RaftSettings.Peer("n1", peers.address("n1"))), one.peers());
+    }
+
+    @Test
+    void aPeerThatGotTheWholeLogInAFailedAttemptIsAddedToAnIdleRegistry() throws Exception {
+        RaftRegistry one = peers.cluster(1).get(0);
+        get(one.commit(TestPeers.put("k", "x")));
+        RaftRegistry two = peers.start(peers.joining("n2"));
+        SetConfigurationRequest.Arguments withAbsentPeer = SetConfigurationRequest.Arguments.newBuilder()
+                .setServersInNewConf(List.of(raftPeer("n1")))
+                .setListenersInNewConf(List.of(raftPeer("n2"), raftPeer("absent")))
+                .build();
+        until("a failed attempt has sent n2 the log", () -> {
+            SetConfigurationRequest request = new SetConfigurationRequest(
+                    ClientId.randomId(), one.host().selfId(), one.host().groupId(), 1, withAbsentPeer);
+            assertThrows(
+                    ReconfigurationTimeoutException.class,
+                    () -> one.host().server().setConfiguration(request));
+            return two.now().get("k").isPresent();
+        });
+
+        assertEquals(RaftRegistry.Role.VOTER, get(one.addPeer("n2", peers.address("n2"))));
+    }
+
+    private RaftPeer raftPeer(String id) throws IOException {
+        return RaftHost.toRaft(new RaftSettings.Peer(id, peers.address(id)));
     }
 
     private long logStart(String id) {
