@@ -44,6 +44,8 @@ class ChunkRingTest {
     private static final long PATIENT_MS = 30_000;
     /** When one does not. */
     private static final long IMPATIENT_MS = 4_000;
+    /** When no other host answers, so that a stall cannot change the outcome. */
+    private static final long NOBODY_ANSWERS_MS = 300;
 
     private static final RingSnapshot RING =
             new RingSnapshot(1, 2, new TreeMap<>(Map.of("host-a", 1, "host-b", 1, "host-c", 1)));
@@ -168,7 +170,7 @@ class ChunkRingTest {
 
     @Test
     void anImportWithTooFewHostsFails() throws IOException {
-        start(IMPATIENT_MS);
+        start(NOBODY_ANSWERS_MS);
         setRing(RING);
         b.stop();
         c.stop();

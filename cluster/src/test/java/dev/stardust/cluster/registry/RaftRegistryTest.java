@@ -540,14 +540,15 @@ class RaftRegistryTest {
                 .filter(id -> !id.equals(leader))
                 .forEach(peers::stop);
         RaftRegistry alone = peers.running.get(leader);
-        ExecutionException e =
-                assertThrows(ExecutionException.class, () -> get(alone.commit(TestPeers.put("k", "lost?"))));
+        CompletionStage<TxnResult> write = alone.commit(TestPeers.put("k", "lost?"));
+        until("it steps down", () -> alone.leaderTerm().isEmpty());
+        CompletionStage<RegistryState> read = alone.current();
+        ExecutionException e = assertThrows(ExecutionException.class, () -> get(write));
         assertInstanceOf(RegistryException.class, e.getCause());
         assertTrue(
                 e.getCause().getMessage().contains("outcome unknown"),
                 e.getCause().getMessage());
-        assertThrows(ExecutionException.class, () -> get(alone.current()).under("k"));
-        until("it steps down", () -> alone.leaderTerm().isEmpty());
+        assertThrows(ExecutionException.class, () -> get(read));
     }
 
     @Test
