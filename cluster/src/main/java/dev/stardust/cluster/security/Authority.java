@@ -9,6 +9,7 @@ import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.KeyStore;
 import java.security.PrivateKey;
+import java.security.PublicKey;
 import java.security.SecureRandom;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
@@ -18,16 +19,31 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.Date;
+import java.util.stream.Stream;
 import javax.security.auth.x500.X500Principal;
+import org.bouncycastle.asn1.nist.NISTObjectIdentifiers;
+import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
 import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
 import org.bouncycastle.cert.X509v3CertificateBuilder;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
+import org.bouncycastle.cert.jcajce.JcaX509ExtensionUtils;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
+import org.bouncycastle.crypto.Signer;
+import org.bouncycastle.crypto.digests.SHA256Digest;
+import org.bouncycastle.crypto.signers.DSADigestSigner;
+import org.bouncycastle.crypto.signers.ECDSASigner;
+import org.bouncycastle.crypto.signers.HMacDSAKCalculator;
+import org.bouncycastle.crypto.util.PrivateKeyFactory;
+import org.bouncycastle.operator.ContentSigner;
 import org.bouncycastle.operator.OperatorCreationException;
+import org.bouncycastle.operator.bc.BcContentSignerBuilder;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.IPAddress;
 
@@ -43,42 +59,101 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
     private static final int SERIAL_BITS = 127;
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /** A new one. */
+    /** Creates the authority of a new cluster. */
     public static Authority make(String cluster, Instant now) {
         try {
             KeyPair pair = pair();
             X500Principal name = new X500Principal("CN=Stardust " + cluster);
             return new Authority(
-                    signed(
-                            builder(name, name, pair, now, LIFE)
-                                    .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
-                                    .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign)),
-                            pair.getPrivate()),
+                    signed(asAuthority(builder(name, name, pair, now, LIFE), pair.getPublic()), pair.getPrivate()),
                     pair.getPrivate());
         } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
             throw new IllegalStateException("cannot make an authority", e);
         }
     }
 
+    private static X509v3CertificateBuilder asAuthority(X509v3CertificateBuilder builder, PublicKey key)
+            throws GeneralSecurityException, IOException {
+        JcaX509ExtensionUtils identifiers = new JcaX509ExtensionUtils();
+        return builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
+                .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign))
+                .addExtension(Extension.subjectKeyIdentifier, false, identifiers.createSubjectKeyIdentifier(key))
+                .addExtension(Extension.authorityKeyIdentifier, false, identifiers.createAuthorityKeyIdentifier(key));
+    }
+
+    /**
+     * Returns the certificate that clients trust. Older versions created authorities without key identifiers, which strict verifiers
+     * reject; those get a second certificate with the same name and key, so that either one verifies every node. {@link #certificate}
+     * remains the cluster's identity: join tokens contain its hash, and nodes of older versions compare it.
+     */
+    private X509Certificate clientCertificate() {
+        if (certificate.getExtensionValue(Extension.subjectKeyIdentifier.getId()) != null) {
+            return certificate;
+        }
+        try {
+            X509v3CertificateBuilder same = new JcaX509v3CertificateBuilder(
+                    certificate.getSubjectX500Principal(),
+                    certificate.getSerialNumber().add(BigInteger.ONE),
+                    certificate.getNotBefore(),
+                    certificate.getNotAfter(),
+                    certificate.getSubjectX500Principal(),
+                    certificate.getPublicKey());
+            return new JcaX509CertificateConverter()
+                    .getCertificate(
+                            asAuthority(same, certificate.getPublicKey()).build(deterministicSigner()));
+        } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
+            throw new IllegalStateException("cannot add key identifiers to the certificate of " + this, e);
+        }
+    }
+
+    /** Signs as RFC 6979 describes, so that all nodes derive the same certificate without talking to each other. */
+    private ContentSigner deterministicSigner() throws IOException, OperatorCreationException {
+        return new BcContentSignerBuilder(
+                new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256),
+                new AlgorithmIdentifier(NISTObjectIdentifiers.id_sha256)) {
+            @Override
+            protected Signer createSigner(AlgorithmIdentifier signature, AlgorithmIdentifier digest) {
+                return new DSADigestSigner(
+                        new ECDSASigner(new HMacDSAKCalculator(new SHA256Digest())), new SHA256Digest());
+            }
+        }.build(PrivateKeyFactory.createKey(key.getEncoded()));
+    }
+
     /** A key and its certificate for the node at that address. */
     KeyStore.PrivateKeyEntry issue(String address, Instant now, Duration life) {
         try {
             KeyPair pair = pair();
-            GeneralName name =
-                    new GeneralName(IPAddress.isValid(address) ? GeneralName.iPAddress : GeneralName.dNSName, address);
+            JcaX509ExtensionUtils identifiers = new JcaX509ExtensionUtils();
+            KeyPurposeId[] purposes = {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth};
+            X500Principal subject = new X500Principal("CN=Stardust node");
             X509Certificate leaf = signed(
-                    builder(
-                                    certificate.getSubjectX500Principal(),
-                                    new X500Principal("CN=Stardust node"),
-                                    pair,
-                                    now,
-                                    life)
-                            .addExtension(Extension.subjectAlternativeName, false, new GeneralNames(name)),
+                    builder(certificate.getSubjectX500Principal(), subject, pair, now, life)
+                            .addExtension(Extension.basicConstraints, true, new BasicConstraints(false))
+                            .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.digitalSignature))
+                            .addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(purposes))
+                            .addExtension(Extension.subjectAlternativeName, false, names(address))
+                            .addExtension(
+                                    Extension.subjectKeyIdentifier,
+                                    false,
+                                    identifiers.createSubjectKeyIdentifier(pair.getPublic()))
+                            .addExtension(
+                                    Extension.authorityKeyIdentifier,
+                                    false,
+                                    identifiers.createAuthorityKeyIdentifier(certificate.getPublicKey())),
                     key);
             return new KeyStore.PrivateKeyEntry(pair.getPrivate(), new X509Certificate[] {leaf, certificate});
         } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
             throw new IllegalStateException("cannot make a certificate for " + address, e);
         }
+    }
+
+    /** The loopback names are for clients on the node's host, and for those that reach it through an SSH tunnel. */
+    private static GeneralNames names(String address) {
+        return new GeneralNames(Stream.of(address, "localhost", "127.0.0.1", "::1")
+                .distinct()
+                .map(name ->
+                        new GeneralName(IPAddress.isValid(name) ? GeneralName.iPAddress : GeneralName.dNSName, name))
+                .toArray(GeneralName[]::new));
     }
 
     private static KeyPair pair() throws GeneralSecurityException {
@@ -107,12 +182,12 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
 
     /** Its certificate, as PEM: all that a client needs. */
     public String publicText() {
-        return pem(CERTIFICATE, encoded(certificate));
+        return pem(CERTIFICATE, encoded(clientCertificate()));
     }
 
-    /** That and its key. */
+    /** The certificate that identifies the cluster and its private key, as PEM. */
     public String secretText() {
-        return publicText() + pem(KEY, key.getEncoded());
+        return pem(CERTIFICATE, encoded(certificate)) + pem(KEY, key.getEncoded());
     }
 
     static byte[] encoded(X509Certificate certificate) {

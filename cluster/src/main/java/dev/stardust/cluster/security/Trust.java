@@ -1,7 +1,8 @@
 package dev.stardust.cluster.security;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -9,7 +10,12 @@ import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -19,14 +25,22 @@ import javax.net.ssl.X509TrustManager;
 
 /** Whom a connection believes. Loads nothing but the JDK: the command line has it too. */
 public final class Trust {
+    private static final Pattern PEM = Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----");
+
     private Trust() {}
 
     /** All that this authority has signed, and nobody else. */
     static X509TrustManager in(X509Certificate authority) {
+        return in(List.of(authority));
+    }
+
+    private static X509TrustManager in(List<X509Certificate> authorities) {
         try {
             KeyStore store = KeyStore.getInstance("JKS");
             store.load(null, null);
-            store.setCertificateEntry("authority", authority);
+            for (X509Certificate authority : authorities) {
+                store.setCertificateEntry("authority-" + store.size(), authority);
+            }
             TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
             factory.init(store);
             return (X509TrustManager) factory.getTrustManagers()[0];
@@ -48,12 +62,45 @@ public final class Trust {
 
     /** For a client of the cluster whose authority's certificate is in that file. */
     public static SSLContext of(Path file) throws IOException {
-        try (InputStream in = Files.newInputStream(file)) {
-            return context(null, in((X509Certificate)
-                    CertificateFactory.getInstance("X.509").generateCertificate(in)));
+        try {
+            return context(null, in(certificates(file)));
         } catch (CertificateException e) {
             throw new IOException(file + " is no certificate: copy authority.pem from a node's data folder", e);
         }
+    }
+
+    /** Returns a client context that trusts these authorities and those of the Java runtime. */
+    public static SSLContext systemAnd(List<X509Certificate> authorities) {
+        try {
+            TrustManagerFactory system = TrustManagerFactory.getInstance("PKIX");
+            system.init((KeyStore) null);
+            List<X509Certificate> all = new ArrayList<>(authorities);
+            all.addAll(List.of(((X509TrustManager) system.getTrustManagers()[0]).getAcceptedIssuers()));
+            return context(null, in(all));
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** Reads the one or more certificates of a PEM or DER file. Text around the PEM blocks, and its encoding, do not matter. */
+    public static List<X509Certificate> certificates(Path file) throws IOException, CertificateException {
+        byte[] bytes = Files.readAllBytes(file);
+        // Without its zero bytes, UTF-16 as Windows writes it is ASCII.
+        Matcher blocks = PEM.matcher(new String(bytes, StandardCharsets.ISO_8859_1).replace("\0", ""));
+        List<X509Certificate> certificates = new ArrayList<>();
+        try {
+            while (blocks.find()) {
+                certificates.add(decode(Base64.getMimeDecoder().decode(blocks.group(1))));
+            }
+        } catch (IllegalArgumentException e) {
+            throw new CertificateException("invalid Base64", e);
+        }
+        return certificates.isEmpty() ? List.of(decode(bytes)) : certificates;
+    }
+
+    private static X509Certificate decode(byte[] der) throws CertificateException {
+        return (X509Certificate)
+                CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
     }
 
     /** For one that knows the authority only by the hash of its certificate, which a node shows behind its own. */

@@ -5,21 +5,29 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.api.Door;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Settings;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.security.cert.CertificateException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A node's secrets: the API token, and the authority once its cluster speaks TLS. */
 final class NodeKeys implements Door {
+    private static final Logger LOG = LoggerFactory.getLogger(NodeKeys.class);
     private static final String KEY_FILE = "authority.key";
 
     /** Beside the key while the node takes plain text too. */
@@ -44,6 +52,34 @@ final class NodeKeys implements Door {
                 throw new ClusterException(
                         ErrorCode.REFUSED, file + ": " + e.getMessage() + "; copy it from another node");
             }
+            certificateFiles().forEach(this::upgradeCertificate);
+        }
+    }
+
+    private List<Path> certificateFiles() {
+        return List.of(
+                settings.data().resolve(TokenFile.AUTHORITY),
+                settings.tokenFile().toAbsolutePath().resolveSibling(TokenFile.AUTHORITY));
+    }
+
+    /** Replaces a certificate that an older version wrote by one that strict verifiers accept; its readers keep their access. */
+    private void upgradeCertificate(Path file) {
+        Authority authority = credentials.authority();
+        String current = authority.publicText();
+        try {
+            if (Files.exists(file)
+                    && !Files.readString(file, StandardCharsets.ISO_8859_1)
+                            .strip()
+                            .equals(current.strip())
+                    && Trust.certificates(file).equals(List.of(authority.certificate()))) {
+                Path real = file.toRealPath();
+                Path next = real.resolveSibling(real.getFileName() + ".new");
+                Files.copy(real, next, StandardCopyOption.COPY_ATTRIBUTES, StandardCopyOption.REPLACE_EXISTING);
+                Files.writeString(next, current, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.SYNC);
+                Files.move(next, real, StandardCopyOption.ATOMIC_MOVE);
+            }
+        } catch (IOException | CertificateException e) {
+            LOG.warn("cannot update {}, which strict TLS clients may reject: {}", file, e.toString());
         }
     }
 
@@ -78,9 +114,8 @@ final class NodeKeys implements Door {
         } else {
             Files.deleteIfExists(settings.data().resolve(STAGE_FILE));
         }
-        for (Path folder :
-                List.of(settings.data(), settings.tokenFile().toAbsolutePath().getParent())) {
-            TokenFile.replace(folder.resolve(TokenFile.AUTHORITY), authority.publicText());
+        for (Path file : certificateFiles()) {
+            TokenFile.replace(file, authority.publicText());
         }
         TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
         use(authority, stage);
