@@ -18,6 +18,7 @@ final class ArchiveFiles implements AutoCloseable {
     private static final Pattern IN_AN_IMAGE = Pattern.compile(
             "(oci-layout|index\\.json|manifest\\.json|repositories|blobs|(sha256:)?[0-9a-f]{64}(\\.json|\\.tar|\\.tar\\.gz)?)(/.*)?");
 
+    private static final Pattern IMAGE_INDEX = Pattern.compile("index\\.json|manifest\\.json");
     private static final int MAX_FILES = 100_000;
     private static final int MAX_JSON_BYTES = 4 << 20;
 
@@ -52,7 +53,7 @@ final class ArchiveFiles implements AutoCloseable {
     /** Unpacks a tar. The spool is closed with this. */
     static ArchiveFiles ofTar(String name, InputStream tar, Spool spool) throws IOException {
         ArchiveFiles files = new ArchiveFiles(null, spool);
-        TarArchiveInputStream in = new TarArchiveInputStream(tar, StandardCharsets.ISO_8859_1.name());
+        CheckedTar in = new CheckedTar(tar, StandardCharsets.ISO_8859_1);
         try {
             for (TarArchiveEntry e = in.getNextEntry(); e != null; e = in.getNextEntry()) {
                 if (files.ranges.size() > MAX_FILES) {
@@ -70,13 +71,20 @@ final class ArchiveFiles implements AutoCloseable {
                 } else if (e.isFile()) {
                     files.ranges.put(path, spool.append(in));
                 }
+                if (IMAGE_INDEX.matcher(path).matches()) {
+                    in.allowMissingEndMarker(); // The index names every file that is needed.
+                }
             }
+            in.verifyRest();
         } catch (BadArchiveException e) {
             spool.close();
             throw new BadArchiveException(name + ": " + e.getMessage(), e);
         } catch (IOException | IllegalArgumentException e) {
             spool.close();
-            throw new BadArchiveException(name + " is damaged at " + in.getBytesRead() + ": " + e.getMessage(), e);
+            throw new BadArchiveException(
+                    name + " is damaged at byte " + in.getBytesRead() + ": " + e.getMessage() + ". "
+                            + ImageFile.COPY_AGAIN,
+                    e);
         }
         return files;
     }
@@ -101,7 +109,8 @@ final class ArchiveFiles implements AutoCloseable {
      */
     InputStream open(String name) throws IOException {
         if (!has(name)) {
-            throw new BadArchiveException("the file '" + name + "' is missing in it");
+            throw new BadArchiveException("the file '" + name
+                    + "' is missing in it: the image is truncated or incomplete. " + ImageFile.COPY_AGAIN);
         }
         if (folder != null) {
             return Files.newInputStream(inFolder(name), LinkOption.NOFOLLOW_LINKS);

@@ -76,7 +76,10 @@ final class ContainerImage {
         DigestInputStream packed = new DigestInputStream(files.open(layer.file()), Sha256.begin());
         try (InputStream unpackedStream = Compressed.unpacked(packed)) {
             DigestInputStream unpacked = new DigestInputStream(unpackedStream, Sha256.begin());
-            tree.apply(what, unpacked);
+            tree.apply(
+                    what,
+                    unpacked,
+                    !layer.packed().isEmpty() || !layer.unpacked().isEmpty());
             unpacked.transferTo(OutputStream.nullOutputStream());
             packed.transferTo(OutputStream.nullOutputStream());
             check(what, layer.packed(), packed);

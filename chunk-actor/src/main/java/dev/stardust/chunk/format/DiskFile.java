@@ -3,8 +3,10 @@ package dev.stardust.chunk.format;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.DiskData;
+import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.RawFile;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -54,7 +56,24 @@ public final class DiskFile implements DiskData {
 
     /** As the other; {@code name} is what users know it by. */
     public static DiskFile open(Path source, String name, Path folder) throws IOException {
-        Path current = source;
+        return open(source, source, name, folder);
+    }
+
+    /** Opens a stream in any of these formats. It is copied to {@code folder} first, because the checks need random access. */
+    public static DiskFile open(InputStream source, String name, Path folder) throws IOException {
+        Path copy = Files.createTempFile(Files.createDirectories(folder), "stream-", "");
+        try {
+            WrappedDisk.copy(Path.of(name), source, copy, Manifest.MAX_SIZE_BYTES);
+        } catch (IOException | RuntimeException e) {
+            Files.deleteIfExists(copy);
+            throw e;
+        }
+        return open(copy, null, name, folder);
+    }
+
+    /** Opens {@code file}, which is deleted after use unless it is the user's {@code source}. */
+    private static DiskFile open(Path file, Path source, String name, Path folder) throws IOException {
+        Path current = file;
         try {
             for (int i = 0; i < MOST_WRAPPINGS; i++) {
                 Path inner = WrappedDisk.unwrapped(current, folder);
@@ -73,6 +92,9 @@ public final class DiskFile implements DiskData {
                 Optional<String> other = Files.isRegularFile(current) ? NoDisk.seems(current) : Optional.empty();
                 if (other.isPresent()) {
                     throw new IOException(name + " is no disk: it seems to be " + other.get());
+                }
+                if (Files.isRegularFile(current)) {
+                    RawLayout.check(current);
                 }
                 return new DiskFile(name, RawFile.open(current), current, !current.equals(source), null);
             }

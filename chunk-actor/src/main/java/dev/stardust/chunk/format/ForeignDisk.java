@@ -26,9 +26,6 @@ enum ForeignDisk {
         @Override
         String wrong(FileChannel file) throws IOException {
             ByteBuffer h = at(file, 0, 104);
-            if (h.limit() < 104) {
-                return "is cut short: it has not even a whole header of qcow2";
-            }
             int version = h.getInt(4);
             if (version != 2 && version != 3) {
                 return "is qcow2 of version " + version + "; versions 2 and 3 are known";
@@ -41,6 +38,11 @@ enum ForeignDisk {
             }
             boolean external = version == 3 && (h.getLong(72) & 1 << 2) != 0;
             return external ? ELSEWHERE : null;
+        }
+
+        @Override
+        void requireComplete(ImageFile file) throws IOException {
+            Qcow2Tables.check(file);
         }
     },
     /** VMware's, in one file. */
@@ -63,6 +65,11 @@ enum ForeignDisk {
                     || text(file, described).contains(PARENT);
             return over ? OVER_ANOTHER : null;
         }
+
+        @Override
+        void requireComplete(ImageFile file) throws IOException {
+            BlockTables.checkVmdk(file);
+        }
     },
     /** VirtualBox's. */
     VDI("vdi") {
@@ -75,12 +82,22 @@ enum ForeignDisk {
         String wrong(FileChannel file) throws IOException {
             return at(file, 76, 4).order(ByteOrder.LITTLE_ENDIAN).getInt(0) > 2 ? OVER_ANOTHER : null;
         }
+
+        @Override
+        void requireComplete(ImageFile file) throws IOException {
+            BlockTables.checkVdi(file);
+        }
     },
     /** Hyper-V's newer one. */
     VHDX("vhdx") {
         @Override
         boolean is(FileChannel file) throws IOException {
             return begins(file, 0, "vhdxfile");
+        }
+
+        @Override
+        void requireComplete(ImageFile file) throws IOException {
+            BlockTables.checkVhdx(file);
         }
     },
     /** Virtual PC's and Hyper-V's older one, whose description is its last sector; its geometry is rounded down. */
@@ -93,6 +110,11 @@ enum ForeignDisk {
         @Override
         String wrong(FileChannel file) throws IOException {
             return at(file, footer(file) + 60, 4).getInt(0) > 3 ? OVER_ANOTHER : null;
+        }
+
+        @Override
+        void requireComplete(ImageFile file) throws IOException {
+            BlockTables.checkVhd(file, file.hasMagic(0, COOKIE) ? 0 : file.size() - SECTOR_BYTES);
         }
 
         private long footer(FileChannel file) throws IOException {
@@ -119,6 +141,9 @@ enum ForeignDisk {
 
     abstract boolean is(FileChannel file) throws IOException;
 
+    /** Fails if the file refers to data beyond its end, which qemu-img would read as zeros. */
+    abstract void requireComplete(ImageFile file) throws IOException;
+
     /** Why it cannot be read, after the file's name; null if it can. */
     String wrong(FileChannel file) throws IOException {
         return null;
@@ -142,11 +167,14 @@ enum ForeignDisk {
      * @throws IOException when the image is damaged, needs other files, is encrypted or of a newer version
      */
     void convert(Path image, Path raw) throws IOException {
-        try (FileChannel file = FileChannel.open(image)) {
-            String wrong = file.size() < SECTOR_BYTES ? "is cut short" : wrong(file);
+        try (FileChannel file = FileChannel.open(image);
+                ImageFile checked = new ImageFile(image)) {
+            checked.require(0, SECTOR_BYTES, "its header");
+            String wrong = wrong(file);
             if (wrong != null) {
                 throw new IOException(image + " " + wrong);
             }
+            requireComplete(checked);
         }
         // A relative name may look like one of QEMU's protocols.
         String file = image.toAbsolutePath().toString().replace(",", ",,");

@@ -61,16 +61,6 @@ final class HeaderTap extends FilterInputStream {
         return records.toByteArray();
     }
 
-    /** Whether what it kept is a block of zeros, with which a tar ends. */
-    boolean keptTheEnd() {
-        byte[] all = kept.toByteArray();
-        boolean end = all.length >= BLOCK_BYTES;
-        for (int i = 0; end && i < BLOCK_BYTES; i++) {
-            end = all[i] == 0;
-        }
-        return end;
-    }
-
     /** The octal size in a header, -1 if it is none, or none that stands before a header. */
     private static int size(byte[] all, int header) {
         int size = 0;

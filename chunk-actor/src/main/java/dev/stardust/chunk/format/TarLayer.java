@@ -28,9 +28,17 @@ final class TarLayer {
      * @throws BadArchiveException when it is no tar, damaged, or leads out of its tree
      */
     void apply(String name, InputStream tar) throws IOException {
+        apply(name, tar, false);
+    }
+
+    /** Reads a tar. If the caller verifies its digest, it needs no end marker: some image builders write none. */
+    void apply(String name, InputStream tar, boolean hasDigest) throws IOException {
         tree.nextLayer();
         HeaderTap tap = new HeaderTap(tar);
-        TarArchiveInputStream in = new TarArchiveInputStream(tap, StandardCharsets.ISO_8859_1.name());
+        CheckedTar in = new CheckedTar(tap, StandardCharsets.ISO_8859_1);
+        if (hasDigest) {
+            in.allowMissingEndMarker();
+        }
         String at = "its beginning";
         try {
             tap.begin();
@@ -43,13 +51,13 @@ final class TarLayer {
                 in.transferTo(OutputStream.nullOutputStream());
                 tap.begin();
             }
-            if (!tap.keptTheEnd()) {
-                throw new BadArchiveException("no end of a tar follows: was it cut short?");
-            }
+            // A compressed stream has its checksum at the very end.
+            tar.transferTo(OutputStream.nullOutputStream());
         } catch (BadArchiveException e) {
             throw new BadArchiveException(name + ", " + at + ": " + e.getMessage(), e);
         } catch (IOException | IllegalArgumentException e) {
-            throw new BadArchiveException(name + " is damaged at " + at + ": " + e.getMessage(), e);
+            throw new BadArchiveException(
+                    name + " is damaged at " + at + ": " + e.getMessage() + ". " + ImageFile.COPY_AGAIN, e);
         }
     }
 

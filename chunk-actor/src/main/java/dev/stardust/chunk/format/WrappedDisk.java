@@ -14,11 +14,14 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Locale;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
+import org.apache.commons.codec.digest.DigestUtils;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
 /** Disk images as they are handed on: compressed, in a zip, or in an OVA, which is a tar that begins with their description. */
 final class WrappedDisk {
@@ -69,7 +72,7 @@ final class WrappedDisk {
             if (in instanceof BufferedInputStream) {
                 return false;
             }
-            copy(from, in, to);
+            copy(from, in, to, ArchiveImage.MAX_BYTES);
             return true;
         }
     }
@@ -81,23 +84,27 @@ final class WrappedDisk {
     }
 
     private static void ofZip(Path from, Path to) throws IOException {
-        try (ZipFile zip = new ZipFile(from.toFile())) {
+        try (ZipFile zip = reading(from, () -> new ZipFile(from.toFile()))) {
             ZipEntry disk = zip.stream()
                     .filter(entry -> !entry.isDirectory())
                     .max(Comparator.comparingLong(ZipEntry::getSize))
                     .orElseThrow(() -> new BadArchiveException(from + " is a zip with nothing in it"));
-            try (InputStream in = zip.getInputStream(disk)) {
-                copy(from, in, to);
+            // ZipFile does not verify checksums.
+            try (CheckedInputStream in =
+                    new CheckedInputStream(reading(from, () -> zip.getInputStream(disk)), new CRC32())) {
+                copy(from, in, to, ArchiveImage.MAX_BYTES);
+                if (in.getChecksum().getValue() != disk.getCrc()) {
+                    throw wrongChecksum(from, "the zip");
+                }
             }
         }
     }
 
     private static boolean ofAppliance(Path from, Path to) throws IOException {
-        try (TarArchiveInputStream in = new TarArchiveInputStream(
-                Compressed.unpacked(Files.newInputStream(from)), StandardCharsets.UTF_8.name())) {
-            TarArchiveEntry entry = in.getNextEntry();
+        try (CheckedTar in = new CheckedTar(Compressed.unpacked(Files.newInputStream(from)), StandardCharsets.UTF_8)) {
+            TarArchiveEntry entry = reading(from, in::getNextEntry);
             while (entry != null && entry.isDirectory() && entry.getName().matches("\\.?/*")) {
-                entry = in.getNextEntry();
+                entry = reading(from, in::getNextEntry);
             }
             if (entry == null
                     || !entry.isFile()
@@ -106,23 +113,59 @@ final class WrappedDisk {
             }
             boolean appliance = entry.getName().toLowerCase(Locale.ROOT).endsWith(".ovf");
             boolean alone = DISK.matcher(entry.getName()).matches();
-            while (entry != null
-                    && !(entry.isFile() && DISK.matcher(entry.getName()).matches())) {
-                entry = in.getNextEntry();
+            String disk = null;
+            String manifest = "";
+            for (; entry != null; entry = reading(from, in::getNextEntry)) {
+                if (disk != null && alone) {
+                    return false; // An archive that starts with a disk and has more in it is a tree of files.
+                }
+                if (disk == null
+                        && entry.isFile()
+                        && DISK.matcher(entry.getName()).matches()) {
+                    disk = entry.getName();
+                    copy(from, in, to, ArchiveImage.MAX_BYTES);
+                    if (appliance) {
+                        in.allowMissingEndMarker(); // Only this disk is imported, and it is complete.
+                    }
+                } else if (appliance && entry.getName().endsWith(".mf")) {
+                    manifest = new String(reading(from, () -> in.readNBytes(PIECE_BYTES)), StandardCharsets.UTF_8);
+                }
             }
-            if (entry == null && appliance) {
+            if (disk == null && appliance) {
                 throw new BadArchiveException(from + " is an appliance (OVA) without a disk");
             }
-            if (entry == null) {
+            if (disk == null) {
                 return false;
             }
-            copy(from, in, to);
-            // What begins with a disk and has more in it is a tree of files.
-            return !alone || in.getNextEntry() == null;
+            reading(from, () -> {
+                in.verifyRest();
+                return null;
+            });
+            verifyDigest(from, manifest, disk, to);
+            return true;
         }
     }
 
-    private static void copy(Path from, InputStream in, Path to) throws IOException {
+    /** Compares the disk of an OVA with its line in the manifest, such as {@code SHA256(disk.vmdk)= 3f...}, if there is one. */
+    private static void verifyDigest(Path from, String manifest, String name, Path disk) throws IOException {
+        Matcher line = Pattern.compile("SHA(1|256|512) ?\\(" + Pattern.quote(name) + "\\) ?= ?(\\p{XDigit}+)")
+                .matcher(manifest);
+        if (line.find()) {
+            try (InputStream in = Files.newInputStream(disk)) {
+                if (!new DigestUtils("SHA-" + line.group(1)).digestAsHex(in).equalsIgnoreCase(line.group(2))) {
+                    throw wrongChecksum(from, "the OVA's manifest");
+                }
+            }
+        }
+    }
+
+    private static BadArchiveException wrongChecksum(Path from, String where) {
+        return new BadArchiveException(
+                from + " is damaged: the disk does not match its checksum in " + where + ". " + ImageFile.COPY_AGAIN);
+    }
+
+    /** Copies a stream into the empty file {@code to}, leaving holes for zeros; fails beyond {@code maxBytes} of other data. */
+    static void copy(Path from, InputStream in, Path to, long maxBytes) throws IOException {
         byte[] piece = new byte[PIECE_BYTES];
         long size = 0;
         long written = 0;
@@ -139,8 +182,8 @@ final class WrappedDisk {
                     written += n;
                 }
                 size += n;
-                if (written > ArchiveImage.MAX_BYTES || size > Manifest.MAX_SIZE_BYTES) {
-                    throw new BadArchiveException(from + " has more than " + (ArchiveImage.MAX_BYTES >> 30)
+                if (written > maxBytes || size > Manifest.MAX_SIZE_BYTES) {
+                    throw new BadArchiveException(from + " has more than " + (maxBytes >> 30)
                             + " GiB of data in it: unpack it first, and import what was in it");
                 }
             }
@@ -161,7 +204,7 @@ final class WrappedDisk {
             return what.read();
         } catch (IOException | IllegalArgumentException e) {
             String why = e.getMessage() == null ? e.toString() : e.getMessage();
-            throw new BadArchiveException(from + " is damaged or cut short: " + why, e);
+            throw new BadArchiveException(from + " is damaged or cut short: " + why + ". " + ImageFile.COPY_AGAIN, e);
         }
     }
 }

@@ -33,7 +33,7 @@ public final class RawFile implements DiskData {
                 path,
                 SECTOR_BYTES,
                 "a raw disk image has a multiple of 512, up to " + Manifest.MAX_SIZE_BYTES
-                        + ": convert other formats first, e.g. by qemu-img convert -O raw");
+                        + ". If it is truncated, copy it again. If it has another format, convert it with 'qemu-img convert -O raw'");
     }
 
     /** Opens any file that is not empty. */

@@ -21,6 +21,7 @@ import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
@@ -141,6 +142,15 @@ public final class LocalStore implements AutoCloseable {
      */
     public ImportResult importFile(String name, Path file, boolean digest, Progress progress) throws IOException {
         try (DiskData data = DiskFile.open(file, temporary)) {
+            return importImage(name, data, digest, progress);
+        }
+    }
+
+    /** Imports a stream in any format that {@link #importFile} reads; {@code source} names the stream in errors. */
+    public ImportResult importStream(String name, String source, InputStream in, boolean digest, Progress progress)
+            throws IOException {
+        requireNew(name);
+        try (DiskData data = DiskFile.open(in, source, temporary)) {
             return importImage(name, data, digest, progress);
         }
     }

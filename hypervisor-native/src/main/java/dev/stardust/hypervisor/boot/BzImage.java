@@ -25,6 +25,7 @@ record BzImage(
     static final int ENTRY_64 = 0x200;
 
     private static final int SETUP_SECTS = 0x1f1;
+    private static final int SYSSIZE = 0x1f4;
     private static final int BOOT_FLAG = 0x1fe;
     private static final int JUMP_OFFSET = 0x201;
     private static final int MAGIC = 0x202;
@@ -35,6 +36,7 @@ record BzImage(
     private static final int RELOCATABLE = 0x234;
     private static final int XLOADFLAGS = 0x236;
     private static final int CMDLINE_SIZE = 0x238;
+    private static final int PAYLOAD_LENGTH = 0x24c;
     private static final int PREF_ADDRESS = 0x258;
     private static final int INIT_SIZE = 0x260;
     private static final int MIN_HEADER_END = 0x268;
@@ -45,6 +47,7 @@ record BzImage(
     private static final int VERSION_2_12 = 0x20c;
     private static final int LOADED_HIGH = 1;
     private static final int XLF_KERNEL_64 = 1;
+    private static final int PARAGRAPH = 16;
     private static final int SECTOR = 512;
     private static final int SECTORS_WHEN_ZERO = 4;
     private static final long MAX_ADDRESS = 1L << 32;
@@ -82,6 +85,13 @@ record BzImage(
         long offset = (1L + (sectors == 0 ? SECTORS_WHEN_ZERO : sectors)) * SECTOR;
         long kernelBytes = file.sizeBytes() - offset;
         check(kernelBytes > ENTRY_64, file, "is cut short");
+        // Only Linux itself has a payload; other programs in this format do not always record their size correctly.
+        long recordedBytes = in.getInt(PAYLOAD_LENGTH) == 0 ? 0 : (unsigned(in, SYSSIZE) - 1) * PARAGRAPH + 1;
+        check(
+                kernelBytes >= recordedBytes,
+                file,
+                "is truncated (cut short): it has " + file.sizeBytes() + " bytes, but its header requires "
+                        + (offset + recordedBytes) + ". Download or copy the file again.");
         long address = loadAddress(file, in);
         long memoryBytes = Math.max(unsigned(in, INIT_SIZE), kernelBytes);
         return new BzImage(

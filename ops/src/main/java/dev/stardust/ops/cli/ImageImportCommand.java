@@ -2,7 +2,6 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.manifest.ImportResult;
-import dev.stardust.chunk.manifest.StreamData;
 import dev.stardust.chunk.offline.LocalStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -95,8 +94,7 @@ final class ImageImportCommand implements Callable<Integer> {
         try (LocalStore local = store.open();
                 ByteProgress bar = ByteProgress.of(image)) {
             ImportResult result = stdin
-                    ? local.importImage(
-                            image, new StreamData("stdin", CliContext.current().in(), 0), sha256, bar::to)
+                    ? local.importStream(image, "stdin", CliContext.current().in(), sha256, bar::to)
                     : local.importFile(image, file, sha256, bar::to);
             return ApiClient.JSON
                     .createObjectNode()

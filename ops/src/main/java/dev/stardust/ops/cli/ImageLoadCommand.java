@@ -1,10 +1,13 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.format.CheckedTar;
+import dev.stardust.chunk.format.Compressed;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Named;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -12,7 +15,6 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -79,15 +81,20 @@ final class ImageLoadCommand implements Callable<Integer> {
     }
 
     /** What the first image in it is called. */
-    private static Optional<String> reference(Path archive) throws IOException {
+    private Optional<String> reference(Path archive) {
         try (InputStream in = Files.newInputStream(archive);
-                TarArchiveInputStream tar = new TarArchiveInputStream(in)) {
+                CheckedTar tar = new CheckedTar(Compressed.unpacked(in), StandardCharsets.UTF_8)) {
             for (TarArchiveEntry entry = tar.getNextEntry(); entry != null; entry = tar.getNextEntry()) {
                 if (entry.getName().equals(MANIFEST)) {
                     JsonNode tag = ApiClient.JSON.readTree(tar.readAllBytes()).at("/0/RepoTags/0");
                     return Optional.of(tag.asText()).filter(name -> !name.isEmpty());
                 }
             }
+        } catch (IOException | IllegalArgumentException e) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    (file == null ? "stdin" : file) + " is truncated, damaged or not a tar archive: " + e.getMessage()
+                            + ". Save the image again, or use 'stardust image import' for other formats.");
         }
         return Optional.empty();
     }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.copy;
 
+import dev.stardust.chunk.format.CheckedTar;
 import dev.stardust.vm.agent.ArchiveEntry;
 import dev.stardust.vm.agent.ArchiveRecord;
 import java.io.IOException;
@@ -29,7 +30,7 @@ public final class TarSource implements Source {
     private boolean inFile;
 
     public TarSource(InputStream in) {
-        tar = new TarArchiveInputStream(in, StandardCharsets.ISO_8859_1.name());
+        tar = new CheckedTar(in, StandardCharsets.ISO_8859_1);
         open(folder("", 0755, -1, -1, System.currentTimeMillis() / 1000));
     }
 

@@ -6,11 +6,18 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -88,6 +95,27 @@ final class ImageStoreCommandsTest {
         Path out = dir.resolve("out");
         CliRun.good("image", "export", "--store", store, "piped", out.toString());
         assertArrayEquals(image, Files.readAllBytes(out));
+    }
+
+    @Test
+    void aTruncatedArchiveIsRefusedFromStdinAndByLoad() throws IOException {
+        ByteArrayOutputStream packed = new ByteArrayOutputStream();
+        try (OutputStream gzip = new GZIPOutputStream(packed)) {
+            gzip.write(image);
+        }
+        Path cut = Files.write(dir.resolve("cut.gz"), Arrays.copyOf(packed.toByteArray(), 1024));
+        for (String[] command : List.of(
+                new String[] {"image", "import", "--store", store, "--name", "cut", "-"},
+                new String[] {"image", "load"})) {
+            ByteArrayOutputStream output = new ByteArrayOutputStream();
+            try (InputStream in = Files.newInputStream(cut)) {
+                assertEquals(
+                        CliException.REFUSED,
+                        Main.runTyped(new CliContext(dir, Map.of(), in, output, output), command));
+            }
+            String message = output.toString(StandardCharsets.UTF_8);
+            assertTrue(message.matches("(?s)stardust: stdin is .*(truncated|cut short).*"), message);
+        }
     }
 
     @Test

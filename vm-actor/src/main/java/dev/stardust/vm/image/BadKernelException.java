@@ -1,6 +1,9 @@
 package dev.stardust.vm.image;
 
 import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Path;
+import java.util.Objects;
 
 /** A file that is no kernel, or one that is damaged or cannot be started; the message says what and why. */
 public final class BadKernelException extends IOException {
@@ -12,5 +15,18 @@ public final class BadKernelException extends IOException {
 
     BadKernelException(String message, Throwable cause) {
         super(message, cause);
+    }
+
+    /** Explains a failure to unpack an archive. Failures that are not the archive's fault are returned unchanged. */
+    static IOException unreadable(Path archive, Exception cause) {
+        String why = Objects.requireNonNullElse(cause.getMessage(), "it ends early");
+        if (cause instanceof IOException failure
+                && (failure instanceof BadKernelException
+                        || failure instanceof FileSystemException
+                        || why.contains("No space left"))) {
+            return failure;
+        }
+        return new BadKernelException(
+                archive + " is truncated or damaged: " + why + ". Download or copy the file again.", cause);
     }
 }

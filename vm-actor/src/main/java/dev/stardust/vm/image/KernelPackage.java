@@ -1,5 +1,7 @@
 package dev.stardust.vm.image;
 
+import dev.stardust.chunk.format.CheckedTar;
+import dev.stardust.chunk.format.Compressed;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -11,7 +13,6 @@ import java.util.Arrays;
 import org.apache.commons.compress.archivers.ar.ArArchiveEntry;
 import org.apache.commons.compress.archivers.ar.ArArchiveInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
 /** Debian's packages of kernels: an ar archive whose member data.tar has {@code boot/vmlinuz-VERSION} and the modules. */
 final class KernelPackage {
@@ -33,14 +34,19 @@ final class KernelPackage {
      */
     static void unpack(Path deb, Path kernel, ModulesFolder modules) throws IOException {
         try (ArArchiveInputStream ar = new ArArchiveInputStream(Files.newInputStream(deb))) {
+            boolean hasData = false;
             for (ArArchiveEntry e = ar.getNextEntry(); e != null; e = ar.getNextEntry()) {
                 if (e.getName().startsWith("data.tar")) {
                     unpackData(ar, kernel, modules);
+                    hasData = true;
                     break;
                 }
             }
-        } catch (IllegalArgumentException e) {
-            throw new BadKernelException(deb + " is damaged: " + e.getMessage(), e);
+            if (!hasData) {
+                throw new IOException("it has no member data.tar");
+            }
+        } catch (IOException | IllegalArgumentException e) {
+            throw BadKernelException.unreadable(deb, e);
         }
         if (!Files.exists(kernel)) {
             throw new BadKernelException(
@@ -50,7 +56,7 @@ final class KernelPackage {
     }
 
     private static void unpackData(InputStream data, Path kernel, ModulesFolder modules) throws IOException {
-        TarArchiveInputStream tar = new TarArchiveInputStream(Unpacked.of(data), StandardCharsets.UTF_8.name());
+        CheckedTar tar = new CheckedTar(Compressed.unpacked(data), StandardCharsets.UTF_8);
         for (TarArchiveEntry e = tar.getNextEntry(); e != null; e = tar.getNextEntry()) {
             String name = ModulesFolder.normal(e.getName());
             if (!e.isFile()) {
@@ -65,6 +71,7 @@ final class KernelPackage {
                 modules.add(name, tar);
             }
         }
+        tar.verifyRest();
     }
 
     private static void copy(InputStream from, Path kernel) throws IOException {

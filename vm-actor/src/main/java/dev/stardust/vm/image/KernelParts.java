@@ -1,7 +1,6 @@
 package dev.stardust.vm.image;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -48,9 +47,7 @@ public record KernelParts(String version, KernelFile kernel, Path modules) {
         if (Files.isDirectory(modules)) {
             to.addFolder(modules);
         } else {
-            try (InputStream in = Files.newInputStream(modules)) {
-                to.addTar(in);
-            }
+            to.addTar(modules);
         }
     }
 }

@@ -1,6 +1,8 @@
 package dev.stardust.vm.image;
 
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.format.CheckedTar;
+import dev.stardust.chunk.format.Compressed;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,7 +21,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
 /**
@@ -81,17 +82,18 @@ final class ModulesFolder {
         }
     }
 
-    /** Takes all of a tar, plain or packed by gzip, xz or zstd. */
-    void addTar(InputStream packed) throws IOException {
-        TarArchiveInputStream tar = new TarArchiveInputStream(Unpacked.of(packed), StandardCharsets.UTF_8.name());
-        try {
+    /** Adds the modules in a tar, which may be compressed. */
+    void addTar(Path file) throws IOException {
+        try (InputStream packed = Files.newInputStream(file);
+                CheckedTar tar = new CheckedTar(Compressed.unpacked(packed), StandardCharsets.UTF_8)) {
             for (TarArchiveEntry e = tar.getNextEntry(); e != null; e = tar.getNextEntry()) {
                 if (e.isFile()) {
                     add(normal(e.getName()), tar);
                 }
             }
-        } catch (IllegalArgumentException e) {
-            throw new BadKernelException("the tar of modules is damaged: " + e.getMessage(), e);
+            tar.verifyRest();
+        } catch (IOException | IllegalArgumentException e) {
+            throw BadKernelException.unreadable(file, e);
         }
     }
 

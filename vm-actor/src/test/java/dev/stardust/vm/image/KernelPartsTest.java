@@ -15,9 +15,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.apache.commons.compress.archivers.ar.ArArchiveEntry;
@@ -167,6 +169,37 @@ class KernelPartsTest {
         assertTrue(refusal("linux.deb", deb("data.tar", tar(files())), tar).contains("leave --modules out"));
         assertTrue(
                 refusal("text", bytes("hello, this is no kernel at all"), null).contains("no Linux kernel"));
+    }
+
+    @Test
+    void truncatedKernelsPackagesAndModulesAreRefused() throws IOException {
+        Random random = new Random(32);
+        byte[] tar = tar(files());
+        byte[] kernel = kernel();
+        // The decompressor follows the payload, so a kernel that is stored as it is needs its last bytes too.
+        byte[] withoutPvh = TestKernel.bzImageOf(TestKernel.elf(false, 5000));
+        assertTruncated(refusal("vmlinuz", Arrays.copyOf(withoutPvh, withoutPvh.length - 16), null));
+        for (int i = 0; i < 20; i++) {
+            assertTruncated(refusal("vmlinuz", cut(kernel, 0x290, 16, random), null));
+            assertTruncated(refusal("vmlinux", cut(TestKernel.elf(true, 5000), 64, 1, random), null));
+            assertTruncated(refusal("linux.deb", cut(deb("data.tar", tar), 8, 1024, random), null));
+            assertTruncated(refusal("linux.deb", cut(deb("data.tar.zst", Zstd.compress(tar)), 8, 2, random), null));
+            Path modules = Files.write(dir.resolve("modules.tar"), Arrays.copyOf(tar, 512 * i));
+            assertTruncated(refusal("vmlinuz", kernel, modules));
+        }
+        byte[] packed = xz(tar);
+        assertTruncated(refusal(
+                "vmlinuz",
+                kernel,
+                Files.write(dir.resolve("modules.tar.xz"), Arrays.copyOf(packed, packed.length - 1))));
+    }
+
+    private static byte[] cut(byte[] whole, int leastKept, int leastRemoved, Random random) {
+        return Arrays.copyOf(whole, random.nextInt(leastKept, whole.length - leastRemoved + 1));
+    }
+
+    private static void assertTruncated(String message) {
+        assertTrue(message.matches("(?s).*(truncated|cut short).*"), message);
     }
 
     private String refusal(String name, byte[] content, Path modules) {

@@ -32,6 +32,7 @@ final class TestKernel {
         b.put(0x211, (byte) 1).putInt(0x214, 0x100000);
         b.putInt(0x22c, 0x7fff_ffff).putInt(0x230, 0x20_0000).put(0x234, (byte) 1);
         b.putShort(0x236, (short) 0x2b).putInt(0x238, 2047);
+        b.putInt(0x1f4, (PAYLOAD_OFFSET + payload.length + 32 + 15) / 16);
         b.putInt(0x248, PAYLOAD_OFFSET).putInt(0x24c, payload.length);
         b.putLong(0x258, ADDRESS).putInt(0x260, 0x30_0000);
         b.put(VERSION_AT, (VERSION + " (builder@debian) #1\0").getBytes(StandardCharsets.US_ASCII));

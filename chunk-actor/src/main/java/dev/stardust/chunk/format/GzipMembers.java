@@ -1,0 +1,68 @@
+package dev.stardust.chunk.format;
+
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
+
+/**
+ * Decompresses a gzip stream of one or more members. The JDK's reader silently stops at a member whose header is truncated or
+ * damaged; the library's rejects the padding and signatures that some vendors append.
+ */
+final class GzipMembers extends InputStream {
+    private static final int MAGIC_FIRST = 0x1f;
+    private static final int MAGIC_SECOND = 0x8b;
+
+    /** More than this after the last member is not a signature but data that would be lost. */
+    private static final int MAX_TRAILER_BYTES = 64 << 10;
+
+    private final BufferedInputStream source;
+
+    /** Null after the last member. It releases its inflater when it reaches its end. */
+    private InputStream member;
+
+    GzipMembers(BufferedInputStream source) throws IOException {
+        this.source = source;
+        member = new GzipCompressorInputStream(source);
+    }
+
+    @Override
+    public int read() throws IOException {
+        byte[] one = new byte[1];
+        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+        while (member != null) {
+            int n = member.read(bytes, offset, length);
+            if (n >= 0) {
+                return n;
+            }
+            member = nextMember();
+        }
+        return -1;
+    }
+
+    private InputStream nextMember() throws IOException {
+        source.mark(2);
+        int first = source.read();
+        int second = source.read();
+        source.reset();
+        if (first == MAGIC_FIRST && (second == MAGIC_SECOND || second < 0)) {
+            return new GzipCompressorInputStream(source);
+        }
+        int nonZero = 0;
+        for (int next = source.read(); next >= 0; next = source.read()) {
+            if (next != 0 && ++nonZero > MAX_TRAILER_BYTES) {
+                throw new IOException("data that is not gzip follows a member");
+            }
+        }
+        return null;
+    }
+
+    @Override
+    public void close() throws IOException {
+        (member != null ? member : source).close();
+    }
+}
