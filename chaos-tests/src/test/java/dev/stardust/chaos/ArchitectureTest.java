@@ -93,6 +93,8 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.volume..",
                                     "dev.stardust.chunk.manifest..",
                                     "dev.stardust.chunk.store..",
+                                    // Proxies and private certificate authorities.
+                                    "dev.stardust.chunk.http..",
                                     // Backups.
                                     "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",

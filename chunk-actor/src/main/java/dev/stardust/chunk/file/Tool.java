@@ -9,6 +9,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -127,6 +129,7 @@ public final class Tool {
     }
 
     private static Process start(String debianPackage, String purpose, ProcessBuilder builder) throws IOException {
+        addLowerCaseProxies(builder.environment());
         try {
             return builder.start();
         } catch (IOException e) {
@@ -134,6 +137,17 @@ public final class Tool {
                     builder.command().get(0) + " is needed " + purpose + ": install it ("
                             + HostPackages.install(debianPackage) + ")",
                     e);
+        }
+    }
+
+    /** apt, which downloads the packages of built images, reads only the lower-case variables. */
+    static void addLowerCaseProxies(Map<String, String> environment) {
+        for (String name : List.of("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")) {
+            String value = environment.getOrDefault(name, "").strip();
+            if (!value.isEmpty()) {
+                boolean lacksScheme = !name.equals("NO_PROXY") && !value.contains("://");
+                environment.putIfAbsent(name.toLowerCase(Locale.ROOT), lacksScheme ? "http://" + value : value);
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.oci;
 
+import dev.stardust.chunk.http.HttpAccess;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -19,39 +20,66 @@ final class Http {
     private static final int MAX_ERROR_BYTES = 1 << 16;
     static final int MAX_JSON_BYTES = 4 << 20;
 
-    private Http() {}
+    private final HttpAccess access;
+    private final Source source;
+
+    /** Sends the requests that belong to one registry, also to its token server and where it redirects. */
+    Http(HttpAccess access, Source source) {
+        this.access = access;
+        this.source = source;
+    }
 
     /**
-     * Sends a request; redirects are not followed.
+     * Sends a request and waits for the status of the response; redirects are not followed.
      *
      * @param body null for none
      */
-    static HttpURLConnection send(String method, URI to, Map<String, String> headers, Path body) throws IOException {
-        HttpURLConnection http = open(method, to);
-        headers.forEach(http::setRequestProperty);
+    HttpURLConnection send(String method, URI to, Map<String, String> headers, Path body) throws IOException {
+        if (body == null && method.equals("POST")) {
+            return post(to, headers, new byte[0]);
+        }
+        HttpURLConnection http = access.connect(to, source.host(), request -> {
+            configure(request, method, headers);
+            if (body != null) {
+                request.setDoOutput(true);
+                request.setFixedLengthStreamingMode(Files.size(body));
+            }
+        });
         if (body != null) {
-            http.setDoOutput(true);
-            http.setFixedLengthStreamingMode(Files.size(body));
             try (OutputStream out = http.getOutputStream()) {
                 Files.copy(body, out);
             }
-        } else if (method.equals("POST")) {
-            http.setDoOutput(true);
-            http.getOutputStream().close();
         }
+        access.proxies().status(to, http);
         return http;
     }
 
-    static HttpURLConnection open(String method, URI to) throws IOException {
-        HttpURLConnection http = (HttpURLConnection) to.toURL().openConnection();
+    HttpURLConnection post(URI to, Map<String, String> headers, byte[] body) throws IOException {
+        HttpURLConnection http = access.connect(to, source.host(), request -> {
+            configure(request, "POST", headers);
+            request.setDoOutput(true);
+        });
+        try (OutputStream out = http.getOutputStream()) {
+            out.write(body);
+        }
+        access.proxies().status(to, http);
+        return http;
+    }
+
+    private static void configure(HttpURLConnection http, String method, Map<String, String> headers)
+            throws IOException {
         http.setConnectTimeout(CONNECT_MS);
         http.setReadTimeout(READ_MS);
-        http.setInstanceFollowRedirects(false);
         http.setUseCaches(false);
         http.setRequestMethod(method);
         http.setRequestProperty("User-Agent", "stardust");
         http.setRequestProperty("Accept", "*/*");
-        return http;
+        headers.forEach(http::setRequestProperty);
+    }
+
+    /** Resolves a location that the response from {@code from} names, if the registry may redirect there. */
+    URI follow(URI from, String location) throws IOException {
+        return Leading.follow("the registry " + source.host(), source.address(""), from, location, access.proxies());
     }
 
     static int status(HttpURLConnection http) throws IOException {

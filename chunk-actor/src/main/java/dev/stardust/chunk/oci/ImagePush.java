@@ -3,6 +3,7 @@ package dev.stardust.chunk.oci;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.http.HttpAccess;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.nio.file.Files;
@@ -37,7 +38,12 @@ public final class ImagePush {
      * @return the digest of the image's manifest, and how many bytes were sent
      */
     public Pushed to(Source source, String tag, Login login) throws IOException {
-        RegistryClient registry = new RegistryClient(source, login, "pull,push");
+        return to(source, tag, login, HttpAccess.ofProcess());
+    }
+
+    /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    public Pushed to(Source source, String tag, Login login, HttpAccess access) throws IOException {
+        RegistryClient registry = new RegistryClient(source, login, "pull,push", access);
         long sent = send(registry, image.blob(), image.layer());
         Blob config = Blob.of(image.config());
         sent += send(registry, config, Files.write(folder.resolve("config.json"), image.config()));

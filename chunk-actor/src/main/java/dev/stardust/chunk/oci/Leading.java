@@ -1,12 +1,15 @@
 package dev.stardust.chunk.oci;
 
+import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.URI;
+import java.net.UnknownHostException;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Where a registry or a web server may lead whoever asks it, by redirects, by where it has logins checked and by where it takes
@@ -23,11 +26,6 @@ public final class Leading {
 
     private Leading() {}
 
-    /** The address that a registry names at another. */
-    static URI follow(Source registry, URI from, String to) throws IOException {
-        return follow("the registry " + registry.host(), registry.address(""), from, to);
-    }
-
     /**
      * The address that a server names at another.
      *
@@ -35,6 +33,11 @@ public final class Leading {
      * @throws ClusterException REFUSED where it may not lead
      */
     public static URI follow(String server, URI asked, URI from, String to) throws IOException {
+        return follow(server, asked, from, to, Proxies.NONE);
+    }
+
+    /** The same, without resolving the names that a proxy resolves. Internal: not part of the supported API. */
+    public static URI follow(String server, URI asked, URI from, String to, Proxies proxies) throws IOException {
         URI target;
         try {
             target = from.resolve(to);
@@ -49,16 +52,26 @@ public final class Leading {
         String own = asked.getHost();
         if (!target.getHost().equalsIgnoreCase(own)) {
             int deepest = NEVER;
-            for (InetAddress address : InetAddress.getAllByName(own)) {
-                deepest = Math.min(deepest, depth(address));
+            for (int depth : depths(asked, proxies)) {
+                deepest = Math.min(deepest, depth);
             }
-            for (InetAddress address : InetAddress.getAllByName(target.getHost())) {
-                if (!mayLead(deepest, depth(address))) {
+            for (int depth : depths(target, proxies)) {
+                if (!mayLead(deepest, depth)) {
                     throw refused(server, to, "an address of this network or machine that it has no business with");
                 }
             }
         }
         return target;
+    }
+
+    /** A name behind a proxy counts as part of the internet: the proxy decides what it may reach. */
+    private static int[] depths(URI uri, Proxies proxies) throws UnknownHostException {
+        if (proxies.isProxied(uri) && !NUMBERS.matcher(uri.getHost()).matches()) {
+            return new int[] {0};
+        }
+        return Stream.of(InetAddress.getAllByName(uri.getHost()))
+                .mapToInt(Leading::depth)
+                .toArray();
     }
 
     private static ClusterException refused(String server, String to, String why) {

@@ -3,6 +3,8 @@ package dev.stardust.chunk.oci;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.format.BadArchiveException;
+import dev.stardust.chunk.http.ConnectionSetupException;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -23,9 +25,13 @@ import java.time.Instant;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import javax.net.ssl.SSLException;
@@ -46,7 +52,11 @@ final class RegistryClient {
     private static final int HTTP_RANGE = 416;
 
     private final Source source;
+    private final Http requests;
     private final Authorization authorization;
+
+    /** Of the hosts that the registry redirects to, by origin. Each token goes only to the origin that asked for it. */
+    private final Map<String, Authorization> redirected = new ConcurrentHashMap<>();
 
     /**
      * A client that has asked nothing yet.
@@ -54,9 +64,10 @@ final class RegistryClient {
      * @param login null for none
      * @param actions what is to be done: {@code pull}, or {@code pull,push}
      */
-    RegistryClient(Source source, Login login, String actions) {
+    RegistryClient(Source source, Login login, String actions, HttpAccess access) {
         this.source = source;
-        this.authorization = new Authorization(source, login, actions);
+        requests = new Http(access, source);
+        authorization = new Authorization(requests, source, login, actions);
     }
 
     Source source() {
@@ -72,16 +83,17 @@ final class RegistryClient {
      */
     HttpURLConnection ask(String method, URI address, Map<String, String> headers, Path body) throws IOException {
         URI at = address;
-        boolean renewed = false;
+        Set<Authorization> renewed = new HashSet<>();
         int redirects = 0;
         for (int tries = 1; ; ) {
-            String shown = isOwn(at) ? authorization.header() : null;
+            Authorization current = authorizationFor(at);
+            String shown = current.header();
             HttpURLConnection http;
             int status;
             try {
-                http = Http.send(method, at, with(headers, shown), body);
+                http = requests.send(method, at, with(headers, shown), body);
                 status = Http.status(http);
-            } catch (ConnectException | UnknownHostException | SSLException e) {
+            } catch (ConnectionSetupException | ConnectException | UnknownHostException | SSLException e) {
                 throw unreachable(at, e);
             } catch (IOException e) {
                 if (++tries > TRIES) {
@@ -91,17 +103,16 @@ final class RegistryClient {
                 continue;
             }
             String location = http.getHeaderField("Location");
-            if (status == HttpURLConnection.HTTP_UNAUTHORIZED && isOwn(at) && !renewed) {
-                renewed = true;
+            if (status == HttpURLConnection.HTTP_UNAUTHORIZED && renewed.add(current)) {
                 Http.error(http);
-                if (!authorization.renew(shown, Http.headers(http, "WWW-Authenticate"))) {
+                if (!current.renew(at, shown, Http.headers(http, "WWW-Authenticate"))) {
                     return http;
                 }
             } else if (status / 100 == 3 && location != null && body == null) {
                 if (++redirects > MAX_REDIRECTS) {
                     throw new IOException("the registry " + source.host() + " leads in circles");
                 }
-                at = Leading.follow(source, at, location);
+                at = requests.follow(at, location);
             } else if ((status == HTTP_TOO_MANY || status == HttpURLConnection.HTTP_UNAVAILABLE) && tries < TRIES) {
                 await(http, tries++);
             } else {
@@ -110,10 +121,25 @@ final class RegistryClient {
         }
     }
 
-    /** Whoever else it leads to gets no authorization. */
+    private Authorization authorizationFor(URI at) {
+        return isOwn(at)
+                ? authorization
+                : redirected.computeIfAbsent(origin(at), origin -> authorization.forRedirectTo(at.getAuthority()));
+    }
+
     private boolean isOwn(URI at) {
-        URI own = source.address("");
-        return own.getScheme().equals(at.getScheme()) && own.getAuthority().equalsIgnoreCase(at.getAuthority());
+        return origin(at).equals(origin(source.address("")));
+    }
+
+    private static String origin(URI at) {
+        return (at.getScheme() + "://" + at.getAuthority())
+                .toLowerCase(Locale.ROOT)
+                .replaceFirst("^(https://.*):443$|^(http://.*):80$", "$1$2");
+    }
+
+    /** Returns the URL that answered, after all redirects. */
+    private static URI addressOf(HttpURLConnection http) {
+        return URI.create(http.getURL().toString());
     }
 
     private static Map<String, String> with(Map<String, String> headers, String shown) {
@@ -127,11 +153,17 @@ final class RegistryClient {
     private ClusterException unreachable(URI at, IOException e) {
         String why = e instanceof UnknownHostException
                 ? "its name is unknown here"
-                : e instanceof SSLException && !source.plain()
-                        ? "no HTTPS there (" + e.getMessage() + "); if it speaks plain HTTP, say so by --plain-http"
+                : e instanceof SSLException && !source.plain() && isOwn(at) && !isTlsAlert(e)
+                        ? "it does not answer with TLS (" + e.getMessage()
+                                + "). If it serves plain HTTP, use --plain-http"
                         : String.valueOf(e.getMessage());
         return new ClusterException(
                 ErrorCode.REFUSED, "cannot reach the registry " + at.getAuthority() + ": " + why, e);
+    }
+
+    /** A server that sends an alert does speak TLS, but wants another version or a client certificate. */
+    private static boolean isTlsAlert(IOException e) {
+        return String.valueOf(e.getMessage()).contains("alert");
     }
 
     private void await(HttpURLConnection http, int tries) throws IOException {
@@ -178,11 +210,11 @@ final class RegistryClient {
         if (status == HttpURLConnection.HTTP_OK) {
             return Http.bytes(http);
         }
-        String error = Http.error(http);
         if (status == HttpURLConnection.HTTP_NOT_FOUND) {
+            Http.error(http);
             return null;
         }
-        throw failure(source, authorization, status, error, rest);
+        throw failure(http, rest);
     }
 
     /** What went wrong, in words, with what to do. */
@@ -190,6 +222,14 @@ final class RegistryClient {
         String said = said(body);
         String host = source.host();
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED || status == HttpURLConnection.HTTP_FORBIDDEN) {
+            if (by.redirectedTo() != null) {
+                return new ClusterException(
+                        ErrorCode.REFUSED,
+                        "the registry " + host + " redirects " + source.repository() + " to " + by.redirectedTo()
+                                + ", which refuses access" + said
+                                + ". Logins are not forwarded: if it is a registry, log in to "
+                                + by.redirectedTo() + " and use the image's name there");
+            }
             String why = by.withheldFrom() != null
                     ? "the login was not shown to " + by.withheldFrom() + ", which is of another domain"
                     : by.login() == null
@@ -216,7 +256,7 @@ final class RegistryClient {
     }
 
     ClusterException failure(HttpURLConnection http, String what) throws IOException {
-        return failure(source, authorization, Http.status(http), Http.error(http), what);
+        return failure(source, authorizationFor(addressOf(http)), Http.status(http), Http.error(http), what);
     }
 
     /** That there is no such image, with what there is. */
@@ -343,7 +383,7 @@ final class RegistryClient {
         if (Http.status(begun) != HttpURLConnection.HTTP_ACCEPTED || location == null) {
             throw failure(begun, "room for a layer");
         }
-        URI to = Leading.follow(source, source.address("blobs/uploads/"), location);
+        URI to = requests.follow(addressOf(begun), location);
         URI whole = URI.create(to + (to.getRawQuery() == null ? "?" : "&") + "digest=" + blob.digest());
         HttpURLConnection sent = ask("PUT", whole, Map.of("Content-Type", "application/octet-stream"), file);
         if (Http.status(sent) != HttpURLConnection.HTTP_CREATED) {

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.format.ArchiveImage;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ImageChoice;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -63,8 +64,16 @@ public final class RemoteImage {
      */
     public static RemoteImage find(Reference reference, List<Source> sources, Map<String, Login> logins, Path layout)
             throws IOException {
+        return find(reference, sources, logins, layout, HttpAccess.ofProcess());
+    }
+
+    /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    public static RemoteImage find(
+            Reference reference, List<Source> sources, Map<String, Login> logins, Path layout, HttpAccess access)
+            throws IOException {
         List<RegistryClient> registries = new ArrayList<>();
-        sources.forEach(source -> registries.add(new RegistryClient(source, logins.get(source.toString()), "pull")));
+        sources.forEach(
+                source -> registries.add(new RegistryClient(source, logins.get(source.toString()), "pull", access)));
         for (int i = 0; ; i++) {
             try {
                 RemoteImage image = new RemoteImage(reference, registries.subList(i, registries.size()), layout);

@@ -3,6 +3,8 @@ package dev.stardust.chunk.oci;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -15,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import javax.net.ssl.SSLContext;
 
 /** A registry in this process, on a port of its own at 127.0.0.1, whose answers tests can replace. */
 final class MockRegistry implements AutoCloseable {
@@ -39,14 +42,27 @@ final class MockRegistry implements AutoCloseable {
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
     MockRegistry() throws IOException {
-        server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        this(null);
+    }
+
+    /** One that speaks TLS, unless {@code tls} is null. */
+    MockRegistry(SSLContext tls) throws IOException {
+        InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+        server = tls == null ? HttpServer.create(address, 0) : HttpsServer.create(address, 0);
+        if (server instanceof HttpsServer https) {
+            https.setHttpsConfigurator(new HttpsConfigurator(tls));
+        }
         server.setExecutor(threads);
         server.createContext("/", this::handle);
         server.start();
     }
 
+    int port() {
+        return server.getAddress().getPort();
+    }
+
     String host() {
-        return "127.0.0.1:" + server.getAddress().getPort();
+        return "127.0.0.1:" + port();
     }
 
     Source source() {

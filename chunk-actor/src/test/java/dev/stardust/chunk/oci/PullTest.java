@@ -238,6 +238,33 @@ class PullTest {
     }
 
     @Test
+    void aRegistryThatIsRedirectedToGetsItsOwnTokenAndNoCredentials() throws IOException {
+        try (MockRegistry other = new MockRegistry()) {
+            other.image("1", "amd64", layer);
+            Map.copyOf(other.files).forEach((path, file) -> other.files.put(path.replace("team/", "moved/"), file));
+            other.instead = requiringToken(other, "OTHER");
+            MockRegistry.Instead own = requiringToken(registry, "OWN");
+            registry.instead = (http, path) -> own.answer(http, path)
+                    || MockRegistry.redirect(http, "http://" + other.host() + path.replace("team/", "moved/"));
+
+            assertHas(pull(LOGIN), layer);
+
+            assertEquals(1, other.count("GET /token?scope=repository%3Amoved%2Fapp%3Apull null null"));
+            assertEquals(0, other.count("OWN") + other.count("Basic") + registry.count("OTHER"));
+            other.instead = (http, path) -> MockRegistry.challenge(http, "Basic realm=\"x\"");
+            refused(ErrorCode.REFUSED, LOGIN, "redirects team/app to " + other.host(), "not forwarded");
+            assertEquals(0, other.count("Basic"));
+        }
+    }
+
+    private static MockRegistry.Instead requiringToken(MockRegistry server, String token) {
+        return (http, path) -> path.startsWith("/token")
+                ? MockRegistry.send(http, 200, MockRegistry.JSON.writeValueAsBytes(Map.of("token", token)))
+                : !("Bearer " + token).equals(http.getRequestHeaders().getFirst("Authorization"))
+                        && MockRegistry.challenge(http, "Bearer realm=\"http://" + server.host() + "/token\"");
+    }
+
+    @Test
     void circlesAndOtherSchemesAreNotFollowed() throws IOException {
         registry.image("1", "amd64", layer);
         registry.instead = (http, path) -> MockRegistry.redirect(http, path);

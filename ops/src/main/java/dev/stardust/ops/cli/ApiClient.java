@@ -2,6 +2,8 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chunk.http.ConnectionSetupException;
+import dev.stardust.chunk.http.Proxies;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
@@ -9,7 +11,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.ConnectException;
-import java.net.HttpRetryException;
 import java.net.HttpURLConnection;
 import java.net.SocketTimeoutException;
 import java.net.URI;
@@ -40,6 +41,7 @@ public final class ApiClient {
     private final String address;
     private final String token;
     private final SSLSocketFactory sockets;
+    private final Proxies proxies;
 
     /** Whether the node has answered with bytes as they are, and so takes them too. */
     private volatile boolean takesPlain;
@@ -56,6 +58,12 @@ public final class ApiClient {
 
     /** One that speaks TLS to a node that this believes; plain text for null. */
     public ApiClient(String address, String token, SSLContext tls) {
+        this(address, token, tls, Proxies.NONE);
+    }
+
+    /** The command line's client. Nodes connect to each other directly, as their other protocols must. */
+    ApiClient(String address, String token, SSLContext tls, Proxies proxies) {
+        this.proxies = proxies;
         sockets = tls == null ? null : tls.getSocketFactory();
         this.address = address;
         this.token = token;
@@ -181,30 +189,23 @@ public final class ApiClient {
     /** What is answered, with the rest of it if the answer is of bytes as they are. */
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
         try {
-            HttpURLConnection http =
-                    (HttpURLConnection) URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path)
-                            .toURL()
-                            .openConnection();
-            if (sockets != null && http instanceof HttpsURLConnection https) {
-                https.setSSLSocketFactory(sockets);
-                https.setHostnameVerifier((name, session) -> true); // The authority signs for its own nodes alone.
-            }
-            http.setConnectTimeout(CONNECT_TIMEOUT_MS);
-            http.setReadTimeout(READ_TIMEOUT_MS);
-            http.setRequestMethod(method);
-            if (!token.isEmpty()) {
-                http.setRequestProperty("Authorization", "Bearer " + token);
-            }
-            http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
-            headers.forEach(http::setRequestProperty);
+            URI url = URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path);
+            HttpURLConnection http = proxies.connect(url, request -> configure(request, method, body, headers));
             if (body != null) {
-                http.setDoOutput(true);
-                http.setFixedLengthStreamingMode(body.length);
                 try (OutputStream out = http.getOutputStream()) {
                     out.write(body);
                 }
             }
-            int status = http.getResponseCode();
+            int status = proxies.status(url, http);
+            if (status > HttpURLConnection.HTTP_INTERNAL_ERROR
+                    && sockets == null
+                    && proxies.isProxied(url)
+                    && !isJson(http)) {
+                throw new CliException(
+                        CliException.REFUSED,
+                        "the proxy in HTTP_PROXY cannot reach the node at " + address + " (HTTP " + status
+                                + "). Check the node, or add " + url.getHost() + " to NO_PROXY");
+            }
             if (status >= 400) {
                 throw failure(http, status);
             }
@@ -217,8 +218,9 @@ public final class ApiClient {
                     "no node answers at " + address
                             + ": start one with 'stardust node start', or name another with --node",
                     e);
-        } catch (HttpRetryException e) {
-            throw new CliException(CliException.REFUSED, WRONG_TOKEN, e);
+        } catch (ConnectionSetupException e) {
+            throw new CliException(
+                    CliException.REFUSED, "cannot reach the node at " + address + ": " + e.getMessage(), e);
         } catch (SSLException e) {
             throw new CliException(
                     CliException.REFUSED,
@@ -237,6 +239,30 @@ public final class ApiClient {
                     "the node at " + address + " broke off: " + e.getMessage() + "; try again",
                     e);
         }
+    }
+
+    private void configure(HttpURLConnection http, String method, byte[] body, Map<String, String> headers)
+            throws IOException {
+        if (sockets != null && http instanceof HttpsURLConnection https) {
+            https.setSSLSocketFactory(sockets);
+            https.setHostnameVerifier((name, session) -> true); // The authority signs for its own nodes alone.
+        }
+        http.setConnectTimeout(CONNECT_TIMEOUT_MS);
+        http.setReadTimeout(READ_TIMEOUT_MS);
+        http.setRequestMethod(method);
+        if (!token.isEmpty()) {
+            http.setRequestProperty("Authorization", "Bearer " + token);
+        }
+        http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
+        headers.forEach(http::setRequestProperty);
+        if (body != null) {
+            http.setDoOutput(true);
+            http.setFixedLengthStreamingMode(body.length);
+        }
+    }
+
+    private static boolean isJson(HttpURLConnection http) {
+        return String.valueOf(http.getContentType()).contains("json");
     }
 
     private static CliException failure(HttpURLConnection http, int status) throws IOException {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -122,10 +123,9 @@ final class BundleRun {
 
     /** Opens a bundle by the path or URL that the user typed. */
     static BundleFile open(String file) throws IOException {
-        return BundleFile.open(
-                BundleFile.isOnWeb(file)
-                        ? file
-                        : CliContext.current().path(file).toString());
+        return BundleFile.isOnWeb(file)
+                ? BundleFile.open(file, new HttpAccess(CliContext.current().environment(), DataFolder.defaultPath()))
+                : BundleFile.open(CliContext.current().path(file));
     }
 
     private static void tell(String file, Checked checked) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
@@ -7,6 +8,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -40,15 +42,23 @@ final class NodeOptions {
         }
         Path authority = (tokenFile != null ? tokenFile : defaultTokenFile()).resolveSibling(TokenFile.AUTHORITY);
         try {
+            String host = address.substring(0, colon);
+            boolean ownAddress = Proxies.literalAddress(host).isPresent() && isHere(host);
+            Proxies proxies =
+                    ownAddress ? Proxies.NONE : new Proxies(CliContext.current().environment());
             // What stays on this machine needs no handshake, which takes a command twice as long.
-            boolean tls = asked || (Files.exists(authority) && !isHere(address.substring(0, colon)));
-            return new ApiClient(address, token(), tls ? Trust.of(authority) : null);
+            boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
+            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies);
         } catch (NoSuchFileException e) {
             throw new CliException(
                     CliException.REFUSED, "TLS takes " + authority + ": copy it from a node's data folder");
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot speak TLS to " + address + ": " + e.getMessage());
         }
+    }
+
+    private static boolean usesProxy(Proxies proxies, String address) {
+        return proxies.isProxied(URI.create(HTTPS + address)) || proxies.isProxied(URI.create("http://" + address));
     }
 
     private static boolean isHere(String host) throws IOException {

@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Images.Login;
+import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -13,10 +14,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** The user's logins for registries, as podman, skopeo and docker store them (containers-auth.json(5)). */
 final class StoredLogins {
     private static final String DOCKER = "docker.io";
+    private static final String DOCKER_SERVER = "https://index.docker.io/v1/";
     private static final String TOKEN_USER = "<token>";
     private static final int HELPER_S = 60;
 
@@ -76,7 +79,7 @@ final class StoredLogins {
         }
     }
 
-    private static Login in(Path file, String repository) {
+    private Login in(Path file, String repository) {
         JsonNode all;
         try {
             all = ApiClient.JSON.readTree(Files.readAllBytes(file));
@@ -87,10 +90,11 @@ final class StoredLogins {
                             + e.getClass().getSimpleName() + ")");
         }
         String host = repository.substring(0, repository.indexOf('/'));
-        String helper =
-                all.path("credHelpers").path(host).asText(all.path("credsStore").asText());
-        if (!helper.isEmpty()) {
-            Login login = ofHelper(helper, host.equals(DOCKER) ? "https://index.docker.io/v1/" : host);
+        // Docker knows its own registry by an old URL, Podman by its host name.
+        List<String> servers = host.equals(DOCKER) ? List.of(DOCKER_SERVER, DOCKER) : List.of(host);
+        String helper = helperFor(all, host);
+        for (String server : helper.isEmpty() ? List.<String>of() : servers) {
+            Login login = ofHelper(helper, server);
             if (login != null) {
                 return login;
             }
@@ -106,6 +110,29 @@ final class StoredLogins {
                 return null;
             }
         }
+    }
+
+    private static String helperFor(JsonNode config, String host) {
+        JsonNode helpers = config.path("credHelpers");
+        if (helpers.has(host)) {
+            return helpers.path(host).asText();
+        }
+        return helpers.propertyStream()
+                .filter(helper -> normal(helper.getKey()).equals(host))
+                .map(helper -> helper.getValue().asText())
+                .findFirst()
+                .orElse(config.path("credsStore").asText());
+    }
+
+    /** Looks in the command's own PATH, which may differ from the JVM's. */
+    private String onPath(String program) {
+        return Stream.of(environment.getOrDefault("PATH", "").split(File.pathSeparator))
+                .filter(directory -> !directory.isEmpty())
+                .map(directory -> Path.of(directory, program))
+                .filter(Files::isExecutable)
+                .map(Path::toString)
+                .findFirst()
+                .orElse(program);
     }
 
     /** Docker stores addresses, of its own registry an old one. */
@@ -133,13 +160,13 @@ final class StoredLogins {
     }
 
     /** By docker's protocol: the registry's name in, JSON out. Null if it has none. */
-    private static Login ofHelper(String name, String host) {
+    private Login ofHelper(String name, String host) {
         if (!name.matches("[A-Za-z0-9_.-]+")) {
             throw new CliException(CliException.REFUSED, "'" + name + "' is no name of a helper that has logins");
         }
         String program = "docker-credential-" + name;
         try {
-            Process helper = new ProcessBuilder(program, "get")
+            Process helper = new ProcessBuilder(onPath(program), "get")
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start();
             try (OutputStream in = helper.getOutputStream()) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.http.Proxies;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Named;
@@ -14,6 +15,7 @@ final class WarmUp {
 
     /** @param ofStore whether the command works on a store, and asks no node */
     static void begin(boolean ofStore) {
+        Proxies.configureJdk();
         Thread thread = new Thread(ofStore ? LocalStore::warmUp : WarmUp::request, "warm-up");
         thread.setDaemon(true);
         thread.setUncaughtExceptionHandler((failed, failure) -> {

@@ -1,6 +1,7 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.chunk.file.DamagedFileException;
+import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
@@ -32,6 +33,7 @@ public final class NodeMain {
     /** Starts; a failure is told in one line, with the exit code of its kind. */
     public static void main(String[] args) throws InterruptedException {
         Lifeline.hold();
+        Proxies.configureJdk();
         try {
             run(Settings.parse(args, System.getenv()));
         } catch (ClusterException e) {

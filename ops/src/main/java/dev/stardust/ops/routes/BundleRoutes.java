@@ -3,6 +3,7 @@ package dev.stardust.ops.routes;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -57,12 +58,14 @@ final class BundleRoutes {
     private final AsyncPermits files = new AsyncPermits(MOST_DOWNLOADS);
     private final BundleIntake forRuns = new BundleIntake();
     private final Settings settings;
+    private final HttpAccess web;
     private final UploadFolder uploads;
     private final Supplier<Member> node;
     private final DeploymentRoutes deployments;
 
     BundleRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node, DeploymentRoutes deployments) {
         this.settings = settings;
+        web = new HttpAccess(System.getenv(), settings.data());
         this.uploads = uploads;
         this.node = node;
         this.deployments = deployments;
@@ -141,7 +144,7 @@ final class BundleRoutes {
         return member.catalog()
                 .shown()
                 .thenCompose(picture -> reading(path, () -> {
-                    try (BundleFile file = BundleFile.open(path)) {
+                    try (BundleFile file = BundleFile.open(path, web)) {
                         Signer known = file.signerOf(signers());
                         PackedVm vm = contents(file, request.key()).vm();
                         return new Checked(
@@ -301,7 +304,7 @@ final class BundleRoutes {
         return member.catalog()
                 .current()
                 .thenCompose(picture -> reading(path, () -> {
-                    try (BundleFile file = BundleFile.open(path)) {
+                    try (BundleFile file = BundleFile.open(path, web)) {
                         requireTrust(file, request);
                         BundleContents contents = contents(file, request.key());
                         PackedVm packed = contents.vm();

@@ -3,6 +3,7 @@ package dev.stardust.ops.routes;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.oci.ImageArchive;
 import dev.stardust.chunk.oci.ImagePush;
 import dev.stardust.chunk.oci.LayerCache;
@@ -56,6 +57,7 @@ final class RegistryRoutes {
     private final Supplier<Member> node;
     private final ImageRoutes images;
     private final LayerCache layers;
+    private final HttpAccess web;
 
     /** Of their own: a slow registry is not to hold up what VMs wait for. */
     private final ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE, work -> {
@@ -70,6 +72,7 @@ final class RegistryRoutes {
         this.node = node;
         this.images = images;
         layers = new LayerCache(settings.data().resolve("layers"));
+        web = new HttpAccess(System.getenv(), settings.data());
     }
 
     void addTo(Routes routes) {
@@ -125,7 +128,7 @@ final class RegistryRoutes {
                             try (WorkFolder work = WorkFolder.make(settings)) {
                                 Path layout = Files.createDirectory(work.path().resolve("layout"));
                                 RemoteImage image =
-                                        RemoteImage.find(reference, sources, logins(request.logins()), layout);
+                                        RemoteImage.find(reference, sources, logins(request.logins()), layout, web);
                                 return pull(member, picture, name, reference, image, layout, boot, job);
                             } catch (IOException e) {
                                 throw failure("pulling " + reference, e);
@@ -207,7 +210,7 @@ final class RegistryRoutes {
             Path disk = work.path().resolve("disk.raw");
             member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
             ImagePush.Pushed pushed = new ImagePush(disk, run(image.boot()), work.path())
-                    .to(home, target.tag(), logins(request.logins()).get(home.toString()));
+                    .to(home, target.tag(), logins(request.logins()).get(home.toString()), web);
             return new Pushed(target.toString(), pushed.digest(), pushed.sentBytes());
         } catch (IOException e) {
             throw failure("pushing " + name, e);

@@ -9,12 +9,15 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class StoredLoginsTest {
     @TempDir
@@ -64,5 +67,19 @@ class StoredLoginsTest {
         assertThrows(CliException.class, () -> logins("r.io/a"));
         Files.writeString(file, "{");
         assertThrows(CliException.class, () -> logins("r.io/a"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"https://index.docker.io/v1/", "docker.io"})
+    void dockerHubsCredentialHelperIsFoundByEitherKey(String key) throws IOException {
+        Path helper = Files.writeString(
+                home.resolve("docker-credential-hub"),
+                "#!/bin/sh\n[ \"$(cat)\" = " + key + " ] && echo '{\"Username\":\"ann\",\"Secret\":\"p:w\"}'\n");
+        Files.setPosixFilePermissions(helper, PosixFilePermissions.fromString("rwx------"));
+        environment.put("PATH", home.toString());
+        Files.writeString(
+                Files.createDirectories(home.resolve(".docker")).resolve("config.json"),
+                "{\"credHelpers\":{\"" + key + "\":\"hub\"}}");
+        assertEquals(Map.of("docker.io/library/a", login("ann")), logins("docker.io/library/a", "quay.io/a"));
     }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.vm.bundle;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.vm.bundle.BundleFormat.Footer;
 import dev.stardust.vm.bundle.BundleFormat.Header;
 import java.io.IOException;
@@ -88,7 +89,12 @@ public final class BundleFile implements AutoCloseable {
 
     /** Opens one by its path, or its address on a web server. */
     public static BundleFile open(String where) throws IOException {
-        return isOnWeb(where) ? new BundleFile(new WebBytes(where)) : open(Path.of(where));
+        return open(where, HttpAccess.ofProcess());
+    }
+
+    /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    public static BundleFile open(String where, HttpAccess access) throws IOException {
+        return isOnWeb(where) ? new BundleFile(new WebBytes(where, access)) : open(Path.of(where));
     }
 
     /** Opens one. */

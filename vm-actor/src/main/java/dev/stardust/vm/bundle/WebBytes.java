@@ -1,5 +1,7 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.chunk.http.ConnectionSetupException;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.oci.Leading;
 import dev.stardust.cluster.protocol.ClusterException;
 import java.io.EOFException;
@@ -32,6 +34,7 @@ final class WebBytes implements BundleBytes {
     private static final long REST_NS = TimeUnit.MILLISECONDS.toNanos(300);
 
     private final URI address;
+    private final HttpAccess access;
     private volatile long size = -1;
 
     /** What came last, newest first: several readers go on, each in its own order. Guarded by itself. */
@@ -43,7 +46,8 @@ final class WebBytes implements BundleBytes {
         }
     }
 
-    WebBytes(String typed) throws IOException {
+    WebBytes(String typed, HttpAccess access) throws IOException {
+        this.access = access;
         address = parse(typed);
         window(0, BundleFormat.HEADER_BYTES, System.nanoTime());
     }
@@ -111,6 +115,8 @@ final class WebBytes implements BundleBytes {
                 return follow(at, most, beganNs);
             } catch (BundleException e) {
                 throw e;
+            } catch (ConnectionSetupException e) {
+                throw new BundleException("cannot read " + this + ": " + e.getMessage(), e);
             } catch (ClusterException | IllegalArgumentException e) {
                 throw new BundleException(e.getMessage(), e);
             } catch (IOException e) {
@@ -131,12 +137,13 @@ final class WebBytes implements BundleBytes {
         for (int led = 0; led <= MOST_REDIRECTS; led++) {
             HttpURLConnection http = open(next, at, most);
             try {
-                if (!REDIRECTS.contains(http.getResponseCode()) || http.getHeaderField("Location") == null) {
+                if (!REDIRECTS.contains(access.proxies().status(next, http))
+                        || http.getHeaderField("Location") == null) {
                     return part(http, at, most, beganNs);
                 }
                 String to = http.getHeaderField("Location");
                 http.disconnect();
-                next = Leading.follow("the server of " + this, address, next, to);
+                next = Leading.follow("the server of " + this, address, next, to, access.proxies());
             } catch (IOException e) {
                 http.disconnect();
                 throw e;
@@ -145,15 +152,14 @@ final class WebBytes implements BundleBytes {
         throw new BundleException("the server of " + this + " leads on and on: check the address");
     }
 
-    private static HttpURLConnection open(URI where, long at, int most) throws IOException {
-        HttpURLConnection http = (HttpURLConnection) where.toURL().openConnection();
-        http.setInstanceFollowRedirects(false);
-        http.setConnectTimeout(CONNECT_MS);
-        http.setReadTimeout(READ_MS);
-        http.setRequestProperty("Range", "bytes=" + at + "-" + (at + most - 1));
-        http.setRequestProperty("Accept", "*/*");
-        http.setRequestProperty("Accept-Encoding", "identity");
-        return http;
+    private HttpURLConnection open(URI where, long at, int most) throws IOException {
+        return access.connect(where, address.getAuthority(), http -> {
+            http.setConnectTimeout(CONNECT_MS);
+            http.setReadTimeout(READ_MS);
+            http.setRequestProperty("Range", "bytes=" + at + "-" + (at + most - 1));
+            http.setRequestProperty("Accept", "*/*");
+            http.setRequestProperty("Accept-Encoding", "identity");
+        });
     }
 
     private byte[] part(HttpURLConnection http, long at, int most, long beganNs) throws IOException {

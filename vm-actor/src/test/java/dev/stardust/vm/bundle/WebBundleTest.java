@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.Progress;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -13,6 +14,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -125,5 +127,15 @@ class WebBundleTest {
         String why = assertThrows(BundleException.class, () -> BundleFile.open(typed))
                 .getMessage();
         assertTrue(why.contains("no address") && !why.contains("secret"), why);
+    }
+
+    /** The server stands in for the proxy: it ignores the host in the request line. */
+    @Test
+    void aBundleIsReadThroughAProxy() throws IOException {
+        HttpAccess access = new HttpAccess(
+                Map.of("http_proxy", "127.0.0.1:" + server.getAddress().getPort()), null);
+        try (BundleFile bundle = BundleFile.open("http://files.invalid/good", access)) {
+            assertEquals("web", bundle.contents(null).vm().name());
+        }
     }
 }

@@ -1,0 +1,81 @@
+package dev.stardust.chunk.http;
+
+import dev.stardust.cluster.security.Trust;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.net.ssl.SSLSocketFactory;
+
+/**
+ * Private certificate authorities in {@code certs.d/HOST[:PORT]/*.crt}, as Docker and Podman keep them (containers-certs.d(5)). The
+ * files are read for each request, so a new one needs no restart.
+ */
+final class CaDirectories {
+    private final List<Path> roots = new ArrayList<>();
+
+    /** The JDK reuses a connection only for the same factory. */
+    private final Map<Set<X509Certificate>, SSLSocketFactory> factories = new ConcurrentHashMap<>();
+
+    /** {@code data} is the node's data directory, or null. */
+    CaDirectories(Map<String, String> environment, Path data) {
+        if (data != null) {
+            roots.add(data.resolve("certs.d"));
+        }
+        Path home = Path.of(environment.getOrDefault("HOME", System.getProperty("user.home")));
+        String config = environment.getOrDefault("XDG_CONFIG_HOME", "");
+        roots.add((config.isEmpty() ? home.resolve(".config") : Path.of(config)).resolve("containers/certs.d"));
+        roots.add(home.resolve(".docker/certs.d"));
+        roots.add(Path.of("/etc/containers/certs.d"));
+        roots.add(Path.of("/etc/docker/certs.d"));
+    }
+
+    /** Returns where to tell the user to put the authority of {@code HOST[:PORT]}. */
+    Path suggestedFile(String site) {
+        return roots.get(0).resolve(site).resolve("ca.crt");
+    }
+
+    /** Returns a factory that also trusts the authorities of these sites, or null if they have none. */
+    SSLSocketFactory socketsFor(String... sites) throws IOException {
+        Set<X509Certificate> authorities = new LinkedHashSet<>();
+        Set<String> names = new LinkedHashSet<>();
+        for (String site : sites) {
+            String host = site.replaceFirst(":[0-9]+$", "");
+            names.addAll(List.of(host, host.equals(site) ? host + ":443" : site));
+        }
+        for (Path root : roots) {
+            for (String name : names) {
+                read(root.resolve(name), authorities);
+            }
+        }
+        return authorities.isEmpty()
+                ? null
+                : factories.computeIfAbsent(
+                        authorities, all -> Trust.systemAnd(List.copyOf(all)).getSocketFactory());
+    }
+
+    private static void read(Path directory, Set<X509Certificate> authorities) throws IOException {
+        if (!Files.isDirectory(directory) || !Files.isReadable(directory)) {
+            return;
+        }
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.crt")) {
+            for (Path file : files) {
+                try {
+                    authorities.addAll(Trust.certificates(file));
+                } catch (CertificateException | IOException e) {
+                    throw new ConnectionSetupException(
+                            file + " is not a readable certificate in PEM or DER format. Replace or remove the file",
+                            e);
+                }
+            }
+        }
+    }
+}
