@@ -11,6 +11,7 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
@@ -121,6 +122,9 @@ class CliTest {
         External.run(60, List.of("tar", "-cf", tar.toString(), "-C", tree.toString(), "."));
         Path cow = folder.resolve("cow.qcow2");
         External.run(60, List.of("qemu-img", "convert", "-O", "qcow2", image.toString(), cow.toString()));
+        byte[] whole = Files.readAllBytes(cow);
+        Path cut = Files.write(folder.resolve("cut.qcow2"), Arrays.copyOf(whole, whole.length / 2));
+        cli.run("image", "import", cut.toString()).refused(REFUSED, cut + " is truncated");
         cli.run("image", "import", "--name", "zz-tar", tar.toString()).ok();
         cli.run("image", "import", "--name", "zz-folder", tree.toString()).ok();
         assertTrue(cli.run("image", "import", "--name", "zz-cow", cow.toString())

@@ -98,9 +98,9 @@ final class Qcow2Tables {
     }
 
     private boolean decompressesFrom(long offset) throws IOException {
-        InputStream rest = new ByteArrayInputStream(
-                file.table(offset, file.size() - offset, BIG_ENDIAN, "a compressed qcow2 cluster")
-                        .array());
+        byte[] bytes = new byte[(int) (file.size() - offset)];
+        file.read(offset, bytes.length, BIG_ENDIAN).get(bytes);
+        InputStream rest = new ByteArrayInputStream(bytes);
         Inflater inflater = new Inflater(true);
         try (InputStream in = (features & COMPRESSION_TYPE_FLAG) != 0
                 ? new ZstdInputStream(rest)

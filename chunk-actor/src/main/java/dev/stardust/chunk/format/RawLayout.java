@@ -26,6 +26,7 @@ final class RawLayout {
     private static final int MBR_PROTECTIVE = 0xee;
     private static final int EXT_64BIT = 0x80;
     private static final int EXT_MAX_BLOCK_SHIFT = 6;
+    private static final int ISO_SYSTEM_AREA_BYTES = 32 << 10;
     private static final int BTRFS_AT = 0x1_0000;
 
     private final Path path;
@@ -52,6 +53,9 @@ final class RawLayout {
             partitions = mbr();
         }
         for (Extent partition : partitions) {
+            if (iso && partition.start() <= ISO_SYSTEM_AREA_BYTES) {
+                continue; // It spans the ISO itself, rounded up to whole cylinders.
+            }
             Extent contents = fileSystem(partition.start());
             if (contents == null || !file.contains(contents.start(), contents.length())) {
                 require(partition);

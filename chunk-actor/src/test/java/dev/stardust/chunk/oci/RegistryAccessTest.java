@@ -13,6 +13,7 @@ import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -153,8 +154,11 @@ class RegistryAccessTest {
                 1,
                 proxy.requests.stream().filter(line -> line.contains("Basic")).count(),
                 "one attempt");
-        proxy.close();
-        refused(host, plain, "add " + NAME + " to NO_PROXY");
+        try (Socket notListening = new Socket()) {
+            notListening.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+            environment.put(variable, "127.0.0.1:" + notListening.getLocalPort());
+            refused(host, plain, "add " + NAME + " to NO_PROXY");
+        }
     }
 
     @Test

@@ -88,7 +88,7 @@ public final class Elf64 {
         long table = in.getLong(32);
         check(
                 table >= EHDR_SIZE && file.contains(table, (long) count * PHDR_SIZE),
-                "has program headers outside the file");
+                "has program headers outside the file: it is truncated or damaged. Download or copy it again.");
         ByteBuffer headers = file.read(table, count * PHDR_SIZE);
         for (int i = 0; i < count; i++) {
             parseHeader(headers, i * PHDR_SIZE, i);
@@ -114,7 +114,9 @@ public final class Elf64 {
             return;
         }
         String which = "segment " + index;
-        check(file.contains(offset, fileBytes), "has " + which + " outside the file");
+        check(
+                file.contains(offset, fileBytes),
+                "has " + which + " outside the file: it is truncated or damaged. Download or copy it again.");
         if (type == PT_NOTE) {
             check(fileBytes <= MAX_NOTE_BYTES, "has " + fileBytes + " bytes of notes");
             notes.addAll(ElfNote.parse(file.name(), file.read(offset, (int) fileBytes), in.getLong(at + 48)));

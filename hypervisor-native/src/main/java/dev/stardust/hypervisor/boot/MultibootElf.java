@@ -68,7 +68,10 @@ final class MultibootElf {
                 "has " + count + " program headers; 1 to " + MAX_PHDRS + " are taken");
         check(header.getShort(layout.counts) == layout.segmentBytes, file, "has a wrong program header size");
         long table = layout.word(header, layout.table);
-        check(file.contains(table, (long) count * layout.segmentBytes), file, "has program headers outside the file");
+        check(
+                file.contains(table, (long) count * layout.segmentBytes),
+                file,
+                "has program headers outside the file: it is truncated or damaged. Download or copy it again.");
         return image(file, layout, file.read(table, count * layout.segmentBytes), layout.word(header, ENTRY));
     }
 

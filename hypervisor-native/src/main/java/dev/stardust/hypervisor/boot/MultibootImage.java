@@ -45,7 +45,10 @@ final class MultibootImage {
         check(!pieces.isEmpty(), file, "has nothing to load");
         long previous = Elf64.LOAD_START;
         for (Piece piece : pieces) {
-            check(file.contains(piece.fileOffset(), piece.fileBytes()), file, "has a part that is outside the file");
+            check(
+                    file.contains(piece.fileOffset(), piece.fileBytes()),
+                    file,
+                    "has a part that is outside the file: it is truncated or damaged. Download or copy it again.");
             check(
                     piece.memoryBytes() >= piece.fileBytes(),
                     file,

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** OpenSSL's strict verification, which is the default of Python 3.13, accepts the nodes of new and of upgraded clusters. */
 class StrictCertificatesTest {
-    private static final Routes ROUTES = new Routes()
+    private final Routes routes = new Routes()
             .on(Clusters.ENROL, call -> CompletableFuture.completedStage(new Clusters.Keys("", "answered")));
 
     @TempDir
@@ -76,7 +76,7 @@ class StrictCertificatesTest {
         NodeKeys keys = new NodeKeys(settings, "token");
         keys.adopt(Authority.make("cluster", Instant.now()));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(ROUTES, keys)) {
+        try (ApiServer api = new ApiServer(routes, keys)) {
             api.start("127.0.0.1", port);
             connectStrictly(port, settings.data().resolve(TokenFile.AUTHORITY));
         }
@@ -136,7 +136,7 @@ class StrictCertificatesTest {
         assertNotEquals(Files.readString(oldCopy), Files.readString(published));
         assertEquals("rw-r-----", PosixFilePermissions.toString(Files.getPosixFilePermissions(published)));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(ROUTES, keys)) {
+        try (ApiServer api = new ApiServer(routes, keys)) {
             api.start("127.0.0.1", port);
             connectStrictly(port, published);
             assertThrows(IOException.class, () -> connectStrictly(port, oldCopy));

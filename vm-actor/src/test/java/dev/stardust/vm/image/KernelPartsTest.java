@@ -184,7 +184,8 @@ class KernelPartsTest {
             assertTruncated(refusal("vmlinux", cut(TestKernel.elf(true, 5000), 64, 1, random), null));
             assertTruncated(refusal("linux.deb", cut(deb("data.tar", tar), 8, 1024, random), null));
             assertTruncated(refusal("linux.deb", cut(deb("data.tar.zst", Zstd.compress(tar)), 8, 2, random), null));
-            Path modules = Files.write(dir.resolve("modules.tar"), Arrays.copyOf(tar, 512 * i));
+            Path modules =
+                    Files.write(dir.resolve("modules.tar"), Arrays.copyOf(tar, 512 * (i % (tar.length / 512 - 1))));
             assertTruncated(refusal("vmlinuz", kernel, modules));
         }
         byte[] packed = xz(tar);
