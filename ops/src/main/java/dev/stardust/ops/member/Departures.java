@@ -18,7 +18,6 @@ import dev.stardust.scheduler.actor.VolumeRemoval;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VolumeEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,7 +123,7 @@ public record Departures(Member member) {
         String heir = member.identity().hostId();
         picture.volumes().forEach((volume, entry) -> {
             if (entry.host().equals(host) && !lost.volumes().contains(volume)) {
-                write(List.of(Kind.VOLUMES.put(volume, new VolumeEntry(heir, entry.sizeMib(), entry.origin()))));
+                write(List.of(Kind.VOLUMES.put(volume, entry.movedTo(heir))));
             }
         });
         write(forgetting(picture, host));
@@ -177,8 +176,11 @@ public record Departures(Member member) {
         String self = member.identity().hostId();
         if (current().hosts().containsKey(self)) {
             requireDispensable(current(), self);
-            write(List.of(Kind.DRAINS.put(self, new DrainEntry(null))));
-            handOverChunks(self, progress);
+            boolean wasDrained = current().find(Kind.DRAINS, self).isPresent();
+            if (!wasDrained) {
+                write(List.of(Kind.DRAINS.put(self, new DrainEntry(null))));
+            }
+            handOverChunks(self, wasDrained, progress);
         }
         try {
             member.lease().close();
@@ -198,7 +200,7 @@ public record Departures(Member member) {
         }
     }
 
-    private void handOverChunks(String self, Progress progress) throws IOException {
+    private void handOverChunks(String self, boolean wasDrained, Progress progress) throws IOException {
         Set<String> others = new HashSet<>(current().living());
         others.remove(self);
         long bytes = member.store().stats().storedBytes();
@@ -215,8 +217,11 @@ public record Departures(Member member) {
             }
         } catch (IOException | RuntimeException e) {
             done(member.joinRing());
+            if (!wasDrained) {
+                write(List.of(Kind.DRAINS.delete(self)));
+            }
             throw new ClusterException(
-                    ErrorCode.REFUSED, Causes.text(e) + "; this host stays: try again, or 'stardust node ready'");
+                    ErrorCode.REFUSED, Causes.text(e) + "; this host stays in the cluster: try again");
         }
     }
 

@@ -19,8 +19,11 @@ import dev.stardust.ops.member.HostNames;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -192,6 +195,32 @@ class EmbeddedNodeTest {
                 .getMessage();
         assertTrue(why.contains("host one has begun that"), why);
         assertEquals(Optional.empty(), two.service().door().tls());
+    }
+
+    @Test
+    @Order(2)
+    void aRefusedResetLeavesNoSnapshot() throws Exception {
+        write(Kind.BOOKINGS.put("busy", new MoveEntry("next", idOf(one), null)));
+        String why = refusal(one.ask(Snapshots.RESET, new Snapshots.Reset(false), "vm", "busy"));
+        write(Kind.BOOKINGS.delete("busy"));
+        assertTrue(why.contains("is being moved"), why);
+        assertEquals(0, await(one.ask(Snapshots.LIST, null)).length);
+    }
+
+    @Test
+    @Order(2)
+    void aRefusedMigrationKeepsTheNoteOfHowTheVmArrived() throws Exception {
+        await(one.ask(Vms.STOP, null, "vm", "busy"));
+        String before = await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where();
+        String why = refusal(one.ask(Vms.MIGRATE, new Vms.Migrate("one"), "vm", "busy"));
+        assertTrue(why.contains("only a running VM"), why);
+        assertEquals(before, await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where());
+    }
+
+    private static String refusal(CompletionStage<?> request) {
+        return assertThrows(ExecutionException.class, () -> await(request))
+                .getCause()
+                .getMessage();
     }
 
     /** Else its VMs would be started elsewhere before any timer had ended them. These workers have no fence that would clear itself. */
