@@ -217,12 +217,6 @@ class EmbeddedNodeTest {
         assertEquals(before, await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where());
     }
 
-    private static String refusal(CompletionStage<?> request) {
-        return assertThrows(ExecutionException.class, () -> await(request))
-                .getCause()
-                .getMessage();
-    }
-
     /** Else its VMs would be started elsewhere before any timer had ended them. These workers have no fence that would clear itself. */
     @Test
     @Order(3)
