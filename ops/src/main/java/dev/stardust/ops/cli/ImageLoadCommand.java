@@ -49,6 +49,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         }
         // It is read twice.
         Path copy = Files.createTempFile("stardust-load-", ".tar");
+        copy.toFile().deleteOnExit();
         try {
             Files.copy(CliContext.current().in(), copy, StandardCopyOption.REPLACE_EXISTING);
             return load(copy);
