@@ -55,6 +55,8 @@ final class RequestWords {
             Map.entry(Snapshots.RESET, "reset VM %s"),
             Map.entry(Snapshots.CLONE, "clone a VM or snapshot"),
             Map.entry(Snapshots.REMOVE, "remove snapshot %s"),
+            Map.entry(Snapshots.PROTECT, "protect snapshot %s"),
+            Map.entry(Snapshots.UNPROTECT, "unprotect snapshot %s"),
             Map.entry(Upkeep.REBALANCE, "rebalance the cluster"),
             Map.entry(Upkeep.PRUNE, "free unused chunks"),
             Map.entry(Upkeep.SET, "change setting %s"),
