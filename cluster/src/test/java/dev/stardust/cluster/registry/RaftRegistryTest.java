@@ -449,21 +449,21 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aNewPeerAtTheAddressOfADeadVoterDoesNotAnswerForIt() throws Exception {
-        peers = new TestPeers(dir, 1_000, 3_000);
-        RaftRegistry one = peers.cluster(2).get(0);
-        peers.stop("n2");
-        RaftRegistry newcomer =
-                peers.start(RaftSettings.joining("n3", peers.address("n2"), peers.group, peers.folder("n3")));
-        CompletableFuture<TxnResult> write =
-                one.commit(TestPeers.put("k", "by one voter of two")).toCompletableFuture();
-        assertThrows(ExecutionException.class, () -> get(write));
-        assertEquals(List.of(), newcomer.voters(), "it has been sent no log");
+    void aNewPeerAtTheAddressOfADeadOneDoesNotAnswerForIt() throws Exception {
+        RaftRegistry one = peers.cluster(1).get(0);
+        get(one.commit(TestPeers.put("k", "x")));
+        RaftRegistry newcomer = peers.start(peers.joining("n2"));
+        AtomicBoolean triedOnce = new AtomicBoolean();
+        assertThrows(
+                ExecutionException.class,
+                () -> get(one.addPeer("dead", peers.address("n2"), () -> triedOnce.getAndSet(true))));
+        assertEquals(List.of(), newcomer.voters(), "it has accepted no log");
     }
 
     @Test
     void aPeerWhoseAdditionIsCancelledMeanwhileIsRemovedAgain() throws Exception {
         RaftRegistry one = peers.cluster(1).get(0);
+        peers.leader();
         peers.start(peers.joining("n2"));
         AtomicBoolean asked = new AtomicBoolean();
         ExecutionException e = assertThrows(
