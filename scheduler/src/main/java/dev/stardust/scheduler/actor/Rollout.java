@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.RolloutEntry.Stage;
 import dev.stardust.vm.catalog.RolloutEntry.State;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Update;
@@ -188,14 +189,24 @@ final class Rollout {
         }
         List<Op> ops = new ArrayList<>();
         step.in(now).ifPresent(there -> {
-            // A snapshot may have been taken since the plan. It still fits a VM that is not restarted.
-            boolean same = step.change().kind() != VmChange.Kind.RESTART;
-            ops.addAll(Step.writing(there, same ? step.entry().onDisksOf(there).at(there.at()) : step.entry()));
+            ops.addAll(Step.writing(there, keepingState(step, step.entry(), there)));
             if (stored) {
                 ops.add(record(step, Stage.WRITTEN, step.before().at(there.at())));
             }
         });
         return change(now, step, ops);
+    }
+
+    /** Adapts a planned entry to the VM's present one: since the plan, the VM may have got a snapshot, or failed over from one. */
+    private static VmEntry keepingState(Step step, VmEntry planned, VmEntry there) {
+        VmEntry made = planned.asMade();
+        if (step.change().kind() != VmChange.Kind.RESTART) {
+            return (there.first() == null ? planned : made.restoredAs(there.spec())).at(there.at());
+        }
+        // A host discards the disks of a VM whose spec names another image.
+        return !step.change().freshDisk() && SpecChange.hasOtherImages(there.spec(), planned.spec())
+                ? made.restoredAs(SpecChange.reconfigured(there.spec(), made.spec()))
+                : planned;
     }
 
     /** Records that the VM's host has taken the VM's entry. */
@@ -230,10 +241,9 @@ final class Rollout {
                 && !isDeferred(step)
                 && !there.awaitsHost()
                 && there.spec().equals(step.entry().spec());
-        VmEntry earlier = step.before();
-        if (step.change().kind() != VmChange.Kind.RESTART) {
-            earlier = earlier.onDisksOf(there).at(there.at());
-        } else if (sent || booted) {
+        VmEntry earlier = keepingState(step, step.before(), there);
+        boolean restarts = step.change().kind() == VmChange.Kind.RESTART;
+        if (restarts && (sent || booted)) {
             earlier = earlier.onDisksOf(there);
             if (there.revision() != null) {
                 earlier = earlier.running(VmRevision.of(earlier.boots(entry.previous()))
@@ -243,10 +253,15 @@ final class Rollout {
         if (earlier.revision() == null && there.revision() != null) {
             earlier = earlier.numbered(entry.previous());
         }
-        return change(
-                now,
-                step,
-                Kind.VMS.write(there).equals(Kind.VMS.write(earlier)) ? List.of() : Step.writing(there, earlier));
+        List<Op> ops = new ArrayList<>();
+        if (!Kind.VMS.write(there).equals(Kind.VMS.write(earlier))) {
+            ops.addAll(Step.writing(there, earlier));
+        }
+        if (stored && restarts && !sent && isDeferred(step)) {
+            // Otherwise the next leader would take the earlier entry for the new one, and report the VM as updated.
+            ops.add(record(step, Stage.WAITING, step.entry()));
+        }
+        return change(now, step, ops);
     }
 
     private static Change<Void> change(Picture now, Step step, List<Op> ops) {

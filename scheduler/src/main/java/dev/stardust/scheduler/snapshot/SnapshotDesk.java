@@ -13,6 +13,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
 import java.time.Duration;
@@ -230,7 +231,7 @@ public final class SnapshotDesk {
                     .orElse(null);
             String before = now == null || label.first() ? null : now.at();
             SnapshotEntry entry = new SnapshotEntry(
-                            saved.spec(),
+                            now == null ? saved.spec() : SpecChange.namingImages(saved.spec(), now),
                             Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
                             label.message(),
                             before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,

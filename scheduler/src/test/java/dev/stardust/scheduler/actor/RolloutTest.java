@@ -207,6 +207,19 @@ final class RolloutTest {
     }
 
     @Test
+    void theNextLeaderRepeatsAChangeThatAHostHasRefused() throws Exception {
+        complete(begin(file("update: {}", 1, 64)));
+        Rollout first = begin(file("update: {}", 1, 128));
+        commit(first.putForward(now(), first.steps().get(0)));
+        commit(first.takeBack(now(), first.steps().get(0), false));
+        assertEquals(List.of("1!"), revisions());
+
+        complete(resumed());
+        assertEquals(128, vm("v-1").spec().memoryMib());
+        assertEquals(List.of("2"), revisions());
+    }
+
+    @Test
     void aHaltedUpdateIsShownAndIsNotResumed() throws Exception {
         complete(begin(file("", 2, 64)));
         String bad = file("update: {rollback: false}", 2, 128);
@@ -326,6 +339,37 @@ final class RolloutTest {
         assertEquals("content", vm("v-1").spec().disks().get(0).manifest());
         ResolvedSpec reset = vm("v-1").asMade().spec();
         assertEquals("128 image", reset.memoryMib() + " " + reset.disks().get(0).manifest());
+    }
+
+    private void failOver(SnapshotEntry snapshot) {
+        write(Kind.VMS.put("v-1", vm("v-1").back(snapshot.back("s"), "s")));
+    }
+
+    @Test
+    void aRollbackKeepsTheStateOfAnUnchangedVmThatHasFailedOver() throws Exception {
+        complete(begin(file("update: {}", 1, 64)));
+        Rollout rollout = begin(file("update: {}", 2, 64));
+        update(rollout, 0);
+        failOver(snapshot("memory"));
+        ResolvedSpec runs = vm("v-1").spec();
+        commit(rollout.takeBack(now(), rollout.steps().get(0), false));
+        assertEquals(runs, vm("v-1").spec());
+        assertEquals("image", vm("v-1").asMade().spec().disks().get(0).manifest());
+        assertEquals(1, vm("v-1").revision().number());
+    }
+
+    @Test
+    void anUpdateAndItsRollbackKeepTheDisksOfAVmThatHasFailedOver() throws Exception {
+        complete(begin(file("update: {}", 1, 64)));
+        Rollout rollout = begin(file("update: {}", 1, 128));
+        List<Disk> disks = List.of(new Disk("content", false, null, "earlier image"));
+        failOver(new SnapshotEntry(vm("v-1").spec().saved(disks, List.of(), null, null), "", null, null, 0, 0));
+        update(rollout, 0);
+        assertEquals(disks, vm("v-1").spec().disks());
+        assertEquals(128, vm("v-1").spec().memoryMib());
+        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        assertEquals(disks, vm("v-1").spec().disks());
+        assertEquals(64, vm("v-1").spec().memoryMib());
     }
 
     @Test

@@ -66,15 +66,33 @@ public final class SpecChange {
 
     /** Whether {@code vm} has a disk of another image than {@code wanted} names, also after a restore. */
     public static boolean hasOtherImages(VmEntry vm, ResolvedSpec wanted) {
+        return hasOtherImages(namingImages(vm.spec(), vm), wanted);
+    }
+
+    /**
+     * Returns a saved state of {@code vm} in which each disk names its image. Older versions recorded no image in a snapshot or in a VM
+     * that they restored. Such a disk counts as one of the image that the VM was created from.
+     */
+    public static ResolvedSpec namingImages(ResolvedSpec saved, VmEntry vm) {
         List<ResolvedSpec.Disk> made = vm.asMade().spec().disks();
-        List<ResolvedSpec.Disk> known = new ArrayList<>(vm.spec().disks());
-        for (int i = 0; i < Math.min(known.size(), made.size()); i++) {
-            // The snapshots of older versions do not name their image.
-            if (known.get(i).image() == null) {
-                known.set(i, made.get(i));
+        List<ResolvedSpec.Disk> has = vm.spec().disks();
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(saved.disks());
+        for (int i = 0; i < Math.min(disks.size(), made.size()); i++) {
+            ResolvedSpec.Disk disk = disks.get(i);
+            boolean inherited = i < has.size()
+                    && has.get(i).image() == null
+                    && has.get(i).manifest().equals(disk.image());
+            if (disk.image() == null || inherited) {
+                disks.set(
+                        i,
+                        new ResolvedSpec.Disk(
+                                disk.manifest(),
+                                disk.readOnly(),
+                                disk.limit(),
+                                made.get(i).origin()));
             }
         }
-        return hasOtherImages(vm.spec().withSystem(known, null, null), wanted);
+        return saved.withSystem(disks, saved.linux(), saved.workload());
     }
 
     /** Returns the spec that boots the configuration of {@code wanted} from the disks and volumes of a restored VM. */

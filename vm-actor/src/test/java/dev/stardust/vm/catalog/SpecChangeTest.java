@@ -70,6 +70,22 @@ final class SpecChangeTest {
     }
 
     @Test
+    void laterSnapshotsNameTheImageAlsoIfAnOlderVersionSavedOrRestoredTheVm() {
+        ResolvedSpec made = spec(64, disks("image"), List.of());
+        ResolvedSpec savedByOlderVersion = spec(64, disks("content"), List.of());
+        VmEntry created = new VmEntry(made, "d", "", null, null);
+        assertFalse(
+                SpecChange.hasOtherImages(created.back(savedByOlderVersion, "s").spec(), made));
+
+        VmEntry restoredByOlderVersion = created.restoredAs(savedByOlderVersion);
+        assertFalse(SpecChange.hasOtherImages(restoredByOlderVersion, made));
+        ResolvedSpec later = spec(64, List.of(savedByOlderVersion.disks().get(0).savedAs("later")), List.of());
+        assertEquals(
+                List.of(made.disks().get(0).savedAs("later")),
+                SpecChange.namingImages(later, restoredByOlderVersion).disks());
+    }
+
+    @Test
     void whatDiffersIsNamedAsDeploymentFilesNameIt() {
         ResolvedSpec before = spec(64, disks("a"), List.of());
         assertEquals(List.of(), SpecChange.differences(before, spec(64, disks("a"), List.of())));
