@@ -172,6 +172,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(known -> care.newerSpec(record))
                 .thenCompose(newer -> get(() -> {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
+                    VmDisks.discardDetached(records, next.spec(), folder(next.name()));
                     VmRecord begun = boots.begin(anew ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
                     return begun;

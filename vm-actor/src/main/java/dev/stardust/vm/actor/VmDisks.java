@@ -15,6 +15,7 @@ import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -89,6 +90,34 @@ public final class VmDisks {
                 DiskRebase.onto(layers, root, chunks, store);
             } catch (IOException e) {
                 throw new IOException("cannot resize disk " + disk + " of VM " + vm + ": " + e.getMessage(), e);
+            }
+        }
+    }
+
+    /**
+     * Deletes the files of a disk that a rollback has detached, if {@code spec} adds another disk in its place. {@link #rebase} would
+     * otherwise show the old content in the new disk. Call it before {@code spec} is saved in {@code records}.
+     */
+    static void discardDetached(VmRecords records, ResolvedSpec spec, Path folder) throws IOException {
+        for (int i = 0; i < spec.disks().size(); i++) {
+            int disk = i;
+            Path extents = folder.resolve(serial(disk) + ".extents");
+            if (Files.exists(extents)
+                    && records.find(spec.name())
+                            .filter(saved -> saved.spec().disks().size() <= disk)
+                            .isPresent()
+                    && !ExtentMap.open(extents)
+                            .manifest()
+                            .hex()
+                            .equals(spec.disks().get(disk).manifest())) {
+                // The extent map goes last, so that an interrupted deletion is repeated.
+                try (DirectoryStream<Path> files =
+                        Files.newDirectoryStream(folder, serial(disk) + ".{delta,delta.*,extents.*}")) {
+                    for (Path file : files) {
+                        Files.delete(file);
+                    }
+                }
+                Files.delete(extents);
             }
         }
     }

@@ -2,8 +2,14 @@ package dev.stardust.vm.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.manifest.ImageImporter;
+import dev.stardust.chunk.manifest.ImportResult;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -65,6 +71,33 @@ class LocalVmHostTest {
         Files.writeString(data.resolve("records/damaged/vm.json"), "?");
         host().removeLeftovers(Set.of("running"));
         assertEquals(List.of("damaged", "running"), folders());
+    }
+
+    @Test
+    void aDetachedDiskIsDiscardedOnlyIfAnotherTakesItsPlace() throws IOException {
+        keep("vm");
+        Path folder = data.resolve("vms/vm");
+        String image;
+        try (ChunkStore store = ChunkStore.open(data.resolve("segments"))) {
+            ImportResult imported = new ImageImporter(store)
+                    .importImage(Files.writeString(data.resolve("raw"), "x".repeat(4096)), (done, total) -> {});
+            ExtentMap.write(folder.resolve("disk-0.extents"), imported.manifest(), imported.root(), store);
+            image = imported.root().hex();
+        }
+        Path delta = Files.writeString(folder.resolve("disk-0.delta"), "written");
+        VmRecords records = new VmRecords(data.resolve("records"));
+        VmRecord detached = records.find("vm").orElseThrow();
+        ResolvedSpec same = detached.spec().withSystem(List.of(new Disk(image, false, null)), null, null);
+        ResolvedSpec other = same.withSystem(List.of(new Disk("other", false, null)), null, null);
+
+        VmDisks.discardDetached(records, same, folder);
+        records.save(detached.madeOf(same));
+        VmDisks.discardDetached(records, other, folder); // An attached disk that grows.
+        assertTrue(Files.exists(delta));
+
+        records.save(detached);
+        VmDisks.discardDetached(records, other, folder);
+        assertFalse(Files.exists(delta));
     }
 
     @Test
