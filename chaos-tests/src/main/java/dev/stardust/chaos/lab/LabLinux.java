@@ -60,6 +60,11 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
                 busybox.resolve("bin/busybox"));
     }
 
+    /** The unpacked {@code lib/modules/VERSION}. */
+    Path modulesDirectory() throws IOException {
+        return modules(bzImage.getParent().getParent());
+    }
+
     private static String entry(String name, String version) {
         return name + "_" + version.replace(':', '.');
     }

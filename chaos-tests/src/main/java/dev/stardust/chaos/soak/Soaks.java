@@ -14,6 +14,7 @@ public final class Soaks {
         Map<String, Callable<Integer>> all = new TreeMap<>();
         all.put("hostile", new HostileCommand());
         all.put("kills", new KillsCommand());
+        all.put("kvm", new KvmCommand());
         all.put("leases", new LeasesCommand());
         all.put("store", new StoreSoak());
         all.put("upgrade", new UpgradeCommand());

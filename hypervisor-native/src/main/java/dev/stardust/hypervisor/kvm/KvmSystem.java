@@ -43,6 +43,12 @@ public final class KvmSystem extends KvmFd {
 
     private static KvmSystem shared;
 
+    /** A system property for lab machines, whose emulated CPU needs it: see "Pitfalls" in docs/testing.md. */
+    private static final String NO_PV_EOI = "stardust.kvm.no-pv-eoi";
+
+    private static final int KVM_FEATURES = 0x4000_0001;
+    private static final int PV_EOI = 1 << 6;
+
     private final int runSize;
     private final int[] msrIndices;
     private final Cpuid supportedCpuid;
@@ -115,8 +121,12 @@ public final class KvmSystem extends KvmFd {
         Cpuid supported = Cpuid.copyOf(list);
         // Left out by KVM, as it takes a local APIC in the kernel: machines here have one.
         int deadline = call(KvmIoctl.KVM_CHECK_EXTENSION, CAP_TSC_DEADLINE_TIMER) != 0 ? TSC_DEADLINE : 0;
-        return supported.map(leaf ->
-                leaf.function() == 1 ? leaf.with(leaf.eax(), leaf.ebx(), leaf.ecx() | deadline, leaf.edx()) : leaf);
+        int hidden = Boolean.getBoolean(NO_PV_EOI) ? PV_EOI : 0;
+        return supported.map(leaf -> switch (leaf.function()) {
+            case 1 -> leaf.with(leaf.eax(), leaf.ebx(), leaf.ecx() | deadline, leaf.edx());
+            case KVM_FEATURES -> leaf.masked(~hidden, -1, -1, -1);
+            default -> leaf;
+        });
     }
 
     /** Numbers of the MSRs that make up a vCPU's state. */

@@ -33,7 +33,9 @@ public final class ApiClient {
             "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE";
 
     private static final int CONNECT_TIMEOUT_MS = 5_000;
-    private static final int READ_TIMEOUT_MS = 120_000;
+
+    /** Tests raise this for nodes in a lab machine, whose clock runs slower than the command's. */
+    private static final int READ_TIMEOUT_MS = Integer.getInteger("stardust.read.timeout.ms", 120_000);
 
     private static final int JSON_BYTES = 64 << 10;
     private static final int PLAIN_BYTES = 1 << 20;

@@ -1,0 +1,256 @@
+package dev.stardust.chaos.soak;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.lab.LabHost;
+import dev.stardust.chaos.linux.Pty;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.launch.NodeProcess;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+
+/**
+ * Node processes in a lab machine, and the {@code stardust} command outside it. The cluster has the image {@code busybox}.
+ * It starts with one node, because an idle node takes much of the lab's only CPU.
+ */
+final class KvmCluster implements AutoCloseable {
+    static final String FIRST = "node-1";
+    static final String SECOND = "node-2";
+
+    /** Wall-clock time for one command or condition. It is generous because the lab's own clock runs slower. */
+    static final Duration LIMIT = Duration.ofMinutes(10);
+
+    private static final int POLL_MS = 3_000;
+    private static final int FORM_MS = 300_000;
+    private static final String EXITED = "the node exited with";
+
+    private final Path directory;
+    private final Path console;
+    private List<Member> nodes;
+    private Path token;
+    private Path workingDirectory;
+    private LabHost lab;
+    private boolean hasSecondNode;
+
+    /** A condition that is polled. */
+    interface Condition {
+        boolean holds() throws IOException, InterruptedException;
+    }
+
+    /**
+     * @param directory an empty directory for temporary files
+     * @param console the file that receives the lab's kernel log
+     */
+    KvmCluster(Path directory, Path console) {
+        this.directory = directory;
+        this.console = console;
+    }
+
+    /** Creates the cluster and starts its nodes in a new lab. */
+    void start() throws IOException, InterruptedException {
+        Path data = Files.createDirectory(directory.resolve("data"));
+        prepare(data);
+        lab = LabHost.start(
+                directory, console, data, nodes.stream().map(Member::portBase).toList());
+        workingDirectory = lab.shared();
+        startNode(nodes.get(0), "member");
+    }
+
+    /** Starts the node {@link #SECOND} and joins it to the cluster, unless that was done before. */
+    void addSecondNode() throws IOException, InterruptedException {
+        if (!hasSecondNode) {
+            startNode(nodes.get(1), "standby");
+            cli("cluster join --node " + address(nodes.get(1)) + " " + address(nodes.get(0)));
+            hasSecondNode = true;
+        }
+    }
+
+    /** Workers inherit JAVA_TOOL_OPTIONS from their node. */
+    private void startNode(Member node, String state) throws IOException, InterruptedException {
+        List<String> arguments = new ArrayList<>(List.of("--data", "/lab/" + node.name(), "--name", node.name()));
+        arguments.addAll(List.of("--port-base", Integer.toString(node.portBase()), "--token-file", "/lab/token"));
+        // The lab's one CPU copies the last pages more slowly than any real host.
+        arguments.addAll(List.of("--downtime-limit-ms", "10000"));
+        String command = NodeProcess.builder(arguments).command().stream()
+                .map(word -> "'" + word.replace("'", "'\\''") + "'")
+                .collect(Collectors.joining(" "));
+        lab.shell("{ JAVA_TOOL_OPTIONS='%s' setsid %s; echo %s $?; } >/lab/%s.log 2>&1 &"
+                .formatted(LabHost.JAVA_OPTIONS, command, EXITED, node.name()));
+        await(node.name() + " is " + state, () -> {
+            String log = lab.shell("/lab/busybox cat /lab/" + node.name() + ".log");
+            ToolException.require(!log.contains(EXITED), node.name() + " did not start: " + log);
+            return log.contains("listens on") && stateOf(node).equals(state);
+        });
+    }
+
+    /**
+     * Forms the cluster and builds the image on this machine. No hypervisor takes part in that, and in the lab it would take
+     * several minutes.
+     */
+    private void prepare(Path data) throws IOException, InterruptedException {
+        try (Teardown teardown = new Teardown()) {
+            LocalCluster local = teardown.add(new LocalCluster(data, List.of("--hypervisor", "qemu")));
+            int ports = LocalCluster.freePortBase(2);
+            Member first = local.add(1, ports);
+            local.form(FORM_MS);
+            nodes = List.of(first, local.add(2, ports));
+            token = local.tokenFile();
+            workingDirectory = directory;
+            cli("image build busybox");
+        }
+    }
+
+    private String stateOf(Member node) throws IOException {
+        try {
+            ApiClient client =
+                    new ApiClient(address(node), Files.readString(token).strip());
+            return client.get("/node").path("state").asText();
+        } catch (CliException e) {
+            return ""; // The node is too busy starting to respond.
+        }
+    }
+
+    /** The machine that the nodes run on. */
+    LabHost lab() {
+        return lab;
+    }
+
+    /**
+     * Runs a {@code stardust} command that must succeed, and returns its standard output without surrounding blanks.
+     * Its working directory is {@link LabHost#shared}.
+     *
+     * @param line arguments separated by blanks
+     * @param more further arguments, which may contain blanks
+     */
+    String cli(String line, String... more) throws IOException, InterruptedException {
+        List<String> command = command(line, more);
+        String typed = "stardust " + String.join(" ", command.subList(1, command.size()));
+        System.out.println("    " + typed);
+        Path out = directory.resolve("cli.out");
+        Path err = directory.resolve("cli.err");
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .directory(workingDirectory.toFile())
+                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectOutput(out.toFile())
+                .redirectError(err.toFile());
+        builder.environment().putAll(environment());
+        Process process = builder.start();
+        try {
+            if (!process.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)) {
+                throw new ToolException(
+                        ToolException.TIMEOUT, "'" + typed + "' did not exit within " + LIMIT.toSeconds() + " s");
+            }
+        } finally {
+            External.end(process);
+        }
+        String output = Files.readString(out).strip();
+        ToolException.require(
+                process.exitValue() == 0,
+                "'" + typed + "' exited with " + process.exitValue() + ": "
+                        + (output + "\n" + Files.readString(err)).strip());
+        return output;
+    }
+
+    /** Runs {@code stardust run} for a VM that boots an image. */
+    String run(String line, String... more) throws IOException, InterruptedException {
+        return cli(runLine(line), more);
+    }
+
+    /** Starts {@code stardust run} on a terminal. */
+    Pty runOnTerminal(String line) throws IOException {
+        System.out.println("    stardust " + runLine(line));
+        return Pty.start(command(runLine(line)), environment());
+    }
+
+    /** Runs a shell script in a guest. */
+    String exec(String vm, String script) throws IOException, InterruptedException {
+        return cli("exec " + vm + " sh -c", script);
+    }
+
+    JsonNode inspect(String vm) throws IOException, InterruptedException {
+        return new ObjectMapper().readTree(cli("inspect -o json " + vm));
+    }
+
+    /** Fetches a URL from inside the lab, waiting for the server to listen. */
+    String fetch(String url) throws IOException {
+        return lab.shell("for try in $(seq 30); do /lab/busybox wget -q -O - " + url
+                + " 2>/lab/wget.err && exit; sleep 1; done; cat /lab/wget.err; exit 1");
+    }
+
+    void await(String what, Condition condition) throws IOException, InterruptedException {
+        long end = System.nanoTime() + LIMIT.toNanos();
+        while (!condition.holds()) {
+            if (System.nanoTime() > end) {
+                throw new ToolException(
+                        ToolException.TIMEOUT, "timed out after " + LIMIT.toSeconds() + " s waiting until " + what);
+            }
+            Thread.sleep(POLL_MS);
+        }
+    }
+
+    /** Removes all VMs, so that the next step has the lab's CPU and ports to itself. */
+    void removeVms() throws IOException, InterruptedException {
+        List<String> vms = cli("ps -q").lines().toList();
+        if (!vms.isEmpty()) {
+            cli("rm --force " + String.join(" ", vms));
+        }
+    }
+
+    /** The logs of nodes, workers and guests, or the reason why they cannot be read. */
+    String logs() {
+        try {
+            return lab == null
+                    ? "the lab did not start"
+                    : lab.shell("tail -n 300 /lab/*.log /lab/*/workers/*/log /lab/*/vms/*/*.log 2>/dev/null; true");
+        } catch (IOException e) {
+            return e.getMessage();
+        }
+    }
+
+    private static String runLine(String line) {
+        return "run --cmdline " + LabHost.GUEST_CMDLINE + " " + line;
+    }
+
+    private static List<String> command(String line, String... more) {
+        List<String> command = new ArrayList<>();
+        command.add(Installation.home().resolve("stardust").toAbsolutePath().toString());
+        command.addAll(List.of(line.split(" ")));
+        command.addAll(List.of(more));
+        return command;
+    }
+
+    private Map<String, String> environment() {
+        return Map.of(
+                "STARDUST_NODE",
+                address(nodes.get(0)),
+                "STARDUST_TOKEN_FILE",
+                token.toString(),
+                "JAVA_TOOL_OPTIONS",
+                "-Dstardust.read.timeout.ms=" + LIMIT.toMillis());
+    }
+
+    private static String address(Member node) {
+        return node.address() + ":" + node.portBase();
+    }
+
+    @Override
+    public void close() {
+        if (lab != null) {
+            lab.close();
+        }
+    }
+}

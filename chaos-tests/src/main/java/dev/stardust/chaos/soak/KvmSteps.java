@@ -1,0 +1,177 @@
+package dev.stardust.chaos.soak;
+
+import static dev.stardust.chaos.ToolException.require;
+import static dev.stardust.chaos.soak.KvmCluster.FIRST;
+import static dev.stardust.chaos.soak.KvmCluster.LIMIT;
+import static dev.stardust.chaos.soak.KvmCluster.SECOND;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.linux.Pty;
+import dev.stardust.ops.launch.Installation;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * The steps of {@code soak kvm}. To add one, write a method and list it in {@link #ALL}. A step starts with no VMs, may
+ * leave its VMs running, and must not depend on another step.
+ */
+final class KvmSteps {
+    static final List<Step> ALL = List.of(
+            new Step("readme", KvmSteps::readme),
+            new Step("volume", KvmSteps::volume),
+            new Step("port", KvmSteps::port),
+            new Step("folder", KvmSteps::folder),
+            new Step("restore", KvmSteps::restore),
+            new Step("clone", KvmSteps::cloneVm),
+            new Step("pack", KvmSteps::pack),
+            new Step("balloon", KvmSteps::balloon),
+            // Steps that need the second node come last, so that the others run without it.
+            new Step("migrate", KvmSteps::migrate));
+
+    /** Creates a file that exists only in the guest's memory: a guest that still has it was resumed, not booted. */
+    private static final String MARK_MEMORY = "echo resumed >/dev/mark";
+
+    private static final String READ_MARK = "cat /dev/mark";
+    private static final long MAX_CLOCK_ERROR_S = 2;
+    private static final long MIN_FREED_KIB = 32 << 10;
+
+    record Step(String name, Action action) {}
+
+    interface Action {
+        void run(KvmCluster cluster) throws IOException, InterruptedException;
+    }
+
+    private KvmSteps() {}
+
+    /** The README's section "A Linux VM". */
+    private static void readme(KvmCluster cluster) throws IOException, InterruptedException {
+        try (Pty terminal = cluster.runOnTerminal("-it busybox sh")) {
+            terminal.expect("# ", LIMIT);
+            terminal.send("echo $((6 * 7))th; exit\n");
+            terminal.expect("42th", LIMIT);
+            require(terminal.await(LIMIT) == 0, "the shell failed: " + terminal.shown());
+        }
+        cluster.run("-d --name web -p 8080:80 busybox httpd -f -h /var/www");
+        Path readme = Installation.home().resolve("README.md").toAbsolutePath();
+        cluster.cli("cp", readme.toString(), "web:/var/www/");
+        require(
+                cluster.fetch("http://127.0.0.1:8080/README.md").length() == Files.size(readme),
+                "the guest did not serve the whole README");
+        expect("web-1", cluster.cli("snapshot create web"));
+        cluster.cli("clone web --name trial");
+        requireConfinedOnKvm(cluster, "web");
+        requireConfinedOnKvm(cluster, "trial");
+        cluster.cli("rm --force web trial");
+    }
+
+    private static void volume(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.run("--rm -v data:/data:size=64MiB busybox sh -c", "echo kept >/data/file");
+        expect("kept", cluster.run("--rm -v data:/data:ro busybox cat /data/file"));
+        cluster.cli("volume rm data");
+    }
+
+    /** The host's loopback and its other addresses take different paths to the guest. */
+    private static void port(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.run("-d --name server -p 8081:80 busybox httpd -f -h /var/www");
+        cluster.exec("server", "echo served >/var/www/page");
+        expect("served", cluster.fetch("http://127.0.0.1:8081/page"));
+        expect("served", cluster.fetch("http://10.0.2.15:8081/page"));
+    }
+
+    private static void folder(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.lab().shell("mkdir /lab/site && echo host >/lab/site/in");
+        cluster.run("-d --name sharing -v /lab/site:/site busybox sleep 100000");
+        expect("host", cluster.exec("sharing", "cat /site/in && echo guest >/site/out"));
+        expect("guest", cluster.lab().shell("cat /lab/site/out"));
+        requireConfinedOnKvm(cluster, "sharing");
+    }
+
+    private static void restore(KvmCluster cluster) throws IOException, InterruptedException {
+        startMarked(cluster, "undo");
+        String snapshot = cluster.cli("snapshot create undo");
+        cluster.exec("undo", "echo later >/root/file; rm /dev/mark; sync");
+        cluster.cli("snapshot restore undo " + snapshot);
+        requireResumed(cluster, "undo");
+    }
+
+    private static void cloneVm(KvmCluster cluster) throws IOException, InterruptedException {
+        startMarked(cluster, "original");
+        cluster.cli("clone original --name copy");
+        requireResumed(cluster, "copy");
+        expect("copy", cluster.exec("copy", "echo changed >/root/file; sync; hostname"));
+        requireResumed(cluster, "original");
+    }
+
+    private static void pack(KvmCluster cluster) throws IOException, InterruptedException {
+        startMarked(cluster, "packed");
+        cluster.cli("pack packed -o packed.smolmachine");
+        cluster.cli("rm --force packed");
+        cluster.cli("run --name unpacked packed.smolmachine");
+        requireResumed(cluster, "unpacked");
+    }
+
+    private static void migrate(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.addSecondNode();
+        startMarked(cluster, "mover");
+        for (String host : List.of(SECOND, FIRST)) {
+            cluster.cli("migrate mover --to " + host);
+            expect(host, cluster.inspect("mover").path("host").asText());
+            requireResumed(cluster, "mover");
+        }
+    }
+
+    /** A clone's memory is a private mapping of a file, like that of a cached boot or a restored VM. */
+    private static void balloon(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.run("-d --name model --host " + FIRST + " --balloon --tmpfs /m:size=100m busybox sleep 100000");
+        cluster.exec("model", "true");
+        cluster.cli("clone model --name inflated --host " + FIRST);
+        cluster.exec("inflated", "dd if=/dev/zero of=/m/file bs=1M count=64");
+        long worker = cluster.inspect("inflated").path("workerPid").asLong();
+        long full = anonymousKib(cluster, worker);
+        cluster.exec("inflated", "rm /m/file");
+        cluster.cli("balloon inflated 128MiB");
+        cluster.await("the host has the memory back", () -> anonymousKib(cluster, worker) < full - MIN_FREED_KIB);
+        expect("alive", cluster.exec("inflated", "echo alive"));
+    }
+
+    private static long anonymousKib(KvmCluster cluster, long pid) throws IOException {
+        return Long.parseLong(cluster.lab()
+                .shell("/lab/busybox awk '/^RssAnon:/ { print $2 }' /proc/" + pid + "/status")
+                .strip());
+    }
+
+    /** Starts a VM with a mark in its memory and one on its disk. */
+    private static void startMarked(KvmCluster cluster, String vm) throws IOException, InterruptedException {
+        cluster.run("-d --name " + vm + " --host " + FIRST + " busybox sleep 100000");
+        cluster.exec(vm, MARK_MEMORY + "; echo saved >/root/file; sync");
+    }
+
+    /** The VM continues from {@link #startMarked}, with the right time. */
+    private static void requireResumed(KvmCluster cluster, String vm) throws IOException, InterruptedException {
+        expect("resumed\nsaved", cluster.exec(vm, READ_MARK + "; echo 3 >/proc/sys/vm/drop_caches; cat /root/file"));
+        expect("kvm-clock", cluster.exec(vm, "cat /sys/devices/system/clocksource/*/current_clocksource"));
+        long before = Long.parseLong(cluster.lab().shell("date +%s").strip());
+        long guest = Long.parseLong(cluster.exec(vm, "date +%s"));
+        long after = Long.parseLong(cluster.lab().shell("date +%s").strip());
+        require(
+                guest >= before - MAX_CLOCK_ERROR_S && guest <= after + MAX_CLOCK_ERROR_S,
+                "the clock of " + vm + " shows " + guest + ", its host's between " + before + " and " + after);
+        requireConfinedOnKvm(cluster, vm);
+    }
+
+    private static void requireConfinedOnKvm(KvmCluster cluster, String vm) throws IOException, InterruptedException {
+        JsonNode inspected = cluster.inspect(vm);
+        expect("kvm", inspected.path("hypervisor").asText());
+        String status =
+                cluster.lab().shell("cat /proc/" + inspected.path("workerPid").asLong() + "/status");
+        for (String line : List.of("NoNewPrivs:\t1", "Seccomp:\t2", "CapEff:\t0000000000000000")) {
+            require(status.contains(line), "the worker of " + vm + " is not confined: its status lacks " + line);
+        }
+    }
+
+    private static void expect(String expected, String actual) {
+        require(expected.equals(actual.strip()), "expected '" + expected + "', got '" + actual.strip() + "'");
+    }
+}
