@@ -92,7 +92,9 @@ class PortableBaseTest {
         for (String clone : clones) {
             assertEquals(clone + "\n", pair.shell(clone, "sync; cat /root/own"));
         }
-        assertNotEquals(pair.qemu("clone-a").pid(), pair.qemu("clone-b").pid());
+        if (PortableNodes.ON_QEMU) {
+            assertNotEquals(pair.qemu("clone-a").pid(), pair.qemu("clone-b").pid());
+        }
         for (String clone : clones) {
             pair.remove(clone);
         }

@@ -41,11 +41,11 @@ class PortableDeployTest {
                   - name: %s
                     memory: %s
                     image: busybox
-                    hypervisor: qemu
+                    hypervisor: %s
                     command: [sleep, "100000"]
                     volumes: [{name: %s-data, path: /data, size: 64MiB}]
                 """
-                .formatted(name, memory, name);
+                .formatted(name, memory, PortableNodes.HYPERVISOR, name);
     }
 
     /** When a VM was started last, about. */

@@ -29,9 +29,19 @@ class PortableFaultTest {
     }
 
     private static void start(String vm, Member host) throws Exception {
-        pair.run("-d", "--name", vm, "--host", host.name(), "--memory", "128MiB", "busybox", "sleep", "100000")
-                .ok();
+        pair.run(sleeper(vm, host)).ok();
         pair.awaitReady(vm);
+    }
+
+    private static void startOnQemu(String vm, Member host) throws Exception {
+        pair.runOnQemu(sleeper(vm, host)).ok();
+        pair.awaitReady(vm);
+    }
+
+    private static String[] sleeper(String vm, Member host) {
+        return new String[] {
+            "-d", "--name", vm, "--host", host.name(), "--memory", "128MiB", "busybox", "sleep", "100000"
+        };
     }
 
     private static void awaitFailed(String vm) {
@@ -44,8 +54,8 @@ class PortableFaultTest {
     @Test
     @Tag("soak")
     void aQemuThatIsKilledIsToldWithItsReasonAndItsVmStartsAgain() throws Exception {
-        start("victim", pair.first());
-        start("bystander", pair.first());
+        startOnQemu("victim", pair.first());
+        startOnQemu("bystander", pair.first());
         assertEquals(pair.vm("victim").path("workerPid"), pair.vm("bystander").path("workerPid"));
         pair.qemu("victim").destroyForcibly();
         awaitFailed("victim");
@@ -66,7 +76,7 @@ class PortableFaultTest {
 
     @Test
     void aWorkerThatIsKilledLeavesNoQemu() throws Exception {
-        start("orphan", pair.first());
+        startOnQemu("orphan", pair.first());
         ProcessHandle qemu = pair.qemu("orphan");
         ProcessHandle.of(pair.vm("orphan").path("workerPid").asLong())
                 .orElseThrow()
@@ -83,16 +93,18 @@ class PortableFaultTest {
         Member host = pair.second();
         start("survivor", host);
         pair.shell("survivor", "echo kept >/run/kept");
-        long qemu = pair.qemu("survivor").pid();
+        long process = pair.guestProcess("survivor").pid();
         LocalCluster.killNode(host);
-        assertTrue(ProcessHandle.of(qemu).orElseThrow().isAlive(), "the guest ended with its node");
+        assertTrue(ProcessHandle.of(process).orElseThrow().isAlive(), "the guest ended with its node");
         pair.nodes().start(host);
         pair.nodes().awaitState(host, "member", PortableNodes.LIMIT_MS);
         pair.awaitState("survivor", "running");
         pair.awaitReady("survivor");
-        assertEquals(qemu, pair.qemu("survivor").pid());
+        assertEquals(process, pair.guestProcess("survivor").pid());
         assertEquals("kept\n", pair.shell("survivor", "cat /run/kept"));
         pair.remove("survivor");
-        assertFalse(ProcessHandle.of(qemu).map(ProcessHandle::isAlive).orElse(false), "QEMU outlived its VM");
+        if (PortableNodes.ON_QEMU) { // A worker stays for other VMs.
+            assertFalse(ProcessHandle.of(process).map(ProcessHandle::isAlive).orElse(false), "QEMU outlived its VM");
+        }
     }
 }

@@ -57,7 +57,7 @@ class PortableGuestTest {
             vms:
               - name: patient
                 memory: 128MiB
-                hypervisor: qemu
+                hypervisor: %s
                 image: busybox
                 command: [sleep, "100000"]
                 env: {MARK: well}
@@ -111,7 +111,8 @@ class PortableGuestTest {
     @Test
     void whatTheGuestMeasuresIsShownWithItsDevices() throws Exception {
         String shown = pair.cli().run("inspect", "good").ok().out();
-        assertTrue(shown.matches("(?s).*\nhypervisor +qemu/tcg\n.*"), shown);
+        assertTrue(
+                shown.matches("(?s).*\nhypervisor +" + (PortableNodes.ON_QEMU ? "qemu/tcg" : "kvm") + "\n.*"), shown);
         assertTrue(
                 shown.lines()
                         .anyMatch(line -> line.matches(
@@ -147,7 +148,7 @@ class PortableGuestTest {
 
     @Test
     void aGuestThatIsNotWellIsToldAsUnhealthy() throws Exception {
-        Path file = Files.writeString(folder.resolve("health.yaml"), HEALTH);
+        Path file = Files.writeString(folder.resolve("health.yaml"), HEALTH.formatted(PortableNodes.HYPERVISOR));
         pair.cli().run("deploy", file.toString()).ok();
         pair.awaitReady("patient");
         awaitHealth("unhealthy");
@@ -177,7 +178,7 @@ class PortableGuestTest {
         Path initrd = folder.resolve("hostile.cpio");
         GuestDisk.hostileInitrd(linux, initrd);
         String host = pair.vm("good").path("host").asText();
-        pair.run(
+        pair.runOnQemu(
                         "--name",
                         "hostile",
                         "--host",

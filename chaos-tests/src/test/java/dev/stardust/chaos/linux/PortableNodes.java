@@ -2,6 +2,7 @@ package dev.stardust.chaos.linux;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -19,11 +20,22 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Two nodes as processes, with an image of busybox, whose VMs run in QEMU's emulation. One such pair serves all classes of
+ * Two nodes as processes, with an image of busybox, whose VMs run on {@link #HYPERVISOR}. One such pair serves all classes of
  * tests; it ends with the last.
  */
 final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     static final int LIMIT_MS = 90_000;
+
+    /**
+     * What runs the Linux guests, as a spec names it: our own VMM where this host's KVM runs Linux, otherwise QEMU.
+     * {@code stardust test --hypervisor qemu} selects QEMU on any host.
+     */
+    static final String HYPERVISOR = GuestRunner.kvm().linux() ? "kvm" : "qemu";
+
+    static final boolean ON_QEMU = HYPERVISOR.equals("qemu");
+
+    /** A regular expression for the address of a guest behind NAT. QEMU's is fixed; on KVM the host assigns it. */
+    static final String GUEST_ADDRESS = ON_QEMU ? "10.0.2.15" : "[1-9][0-9]*[.][0-9.]*";
 
     private final Path folder;
     private final LocalCluster nodes;
@@ -89,14 +101,23 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         return cli;
     }
 
-    /** {@code stardust run} with that before the image; always in QEMU, also where KVM could run the guest. */
+    /** {@code stardust run} on {@link #HYPERVISOR}. */
     Cli.Answer run(String... words) throws Exception {
         return cli.run(runWords(words));
     }
 
-    /** The words of such a command. */
+    /** {@code stardust run} on QEMU, for tests of behaviour that only QEMU has. */
+    Cli.Answer runOnQemu(String... words) throws Exception {
+        return cli.run(runWordsOn("qemu", words));
+    }
+
+    /** The arguments of {@link #run}. */
     static String[] runWords(String... words) {
-        List<String> all = new ArrayList<>(List.of("run", "--hypervisor", "qemu"));
+        return runWordsOn(HYPERVISOR, words);
+    }
+
+    private static String[] runWordsOn(String hypervisor, String... words) {
+        List<String> all = new ArrayList<>(List.of("run", "--hypervisor", hypervisor));
         Collections.addAll(all, words);
         return all.toArray(String[]::new);
     }
@@ -151,6 +172,14 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     /** Ends a VM at once and forgets it. */
     void remove(String vm) throws Exception {
         cli.run("rm", "--force", vm).ok();
+    }
+
+    /** The process that runs a VM's guest: its QEMU, or on our own VMM its worker. */
+    ProcessHandle guestProcess(String vm) {
+        JsonNode shown = vm(vm);
+        return shown.path("hypervisor").asText().startsWith("qemu")
+                ? qemu(vm)
+                : ProcessHandle.of(shown.path("workerPid").asLong()).orElseThrow();
     }
 
     /** The QEMU that runs a VM, by what the kernel says of the children of its worker: each works in its VM's folder. */

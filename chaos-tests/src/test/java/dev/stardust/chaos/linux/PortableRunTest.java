@@ -99,7 +99,9 @@ class PortableRunTest {
         LocalCluster.await(
                 "the page comes", PortableNodes.LIMIT_MS, () -> Page.get(port).equals("a page of the guest\n"));
         assertEquals("a page of the guest\n", Page.get("127.0.0.2", everywhere));
-        assertThrows(IllegalStateException.class, () -> Page.get("127.0.0.2", port), "only at 127.0.0.1");
+        if (PortableNodes.ON_QEMU) { // On KVM a port without an address is published at all of the host's.
+            assertThrows(IllegalStateException.class, () -> Page.get("127.0.0.2", port), "only at 127.0.0.1");
+        }
 
         // A copy changes its MAC address under a server that sends nothing by itself.
         int ofCopy = PortableNodes.freePort();
@@ -148,11 +150,12 @@ class PortableRunTest {
                 .ok();
         String look =
                 """
-                hostname; pwd; grep -c -e '10.1.2.3 db' -e '10.0.2.15 other' /etc/hosts; cat /etc/resolv.conf
+                hostname; pwd; grep -c -e '10.1.2.3 db' -e '%s other' /etc/hosts; cat /etc/resolv.conf
                 df -m /tmp/fast | tail -n 1 | tr -s ' ' | cut -d ' ' -f 2; touch /x 2>/dev/null || echo read-only
                 df /tmp /tmp/in/volume | tail -n 2 | cut -c 1-5
                 df -m / | tail -n 1 | tr -s ' ' | cut -d ' ' -f 2
-                """;
+                """
+                        .formatted(PortableNodes.GUEST_ADDRESS);
         String said = pair.run(
                         "--rm",
                         "--hostname=other",
@@ -202,11 +205,11 @@ class PortableRunTest {
         // Only a VM that was spared its boot calls for one, and this may be the image's first.
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
             assertTrue(run < 10, "no guest waits");
-            assertTrue(ids.add(pair.run("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
+            assertTrue(ids.add(pair.runOnQemu("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
                     .ok()
                     .out()));
         }
-        pair.run("-d", "--rm", "--name=handed", here, "busybox", "sleep", "1000")
+        pair.runOnQemu("-d", "--rm", "--name=handed", here, "busybox", "sleep", "1000")
                 .ok();
         assertEquals(1, spares(vms, Files::isSymbolicLink).size());
         assertTrue(pair.qemu("handed").info().commandLine().orElseThrow().contains("-name spare-"));

@@ -248,9 +248,8 @@ class PortableSnapshotTest {
     @Test
     @Tag("soak")
     void aScheduleKeepsItsNewestAndLeavesOthersAndADiffTellsWhatChanged(@TempDir Path folder) throws Exception {
-        String vm =
-                "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: qemu, networks: [{type: nat}],"
-                        + " command: [sleep, '1000']%s}]";
+        String vm = "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: "
+                + PortableNodes.HYPERVISOR + ", networks: [{type: nat}]," + " command: [sleep, '1000']%s}]";
         Path file = Files.writeString(folder.resolve("timed.yaml"), vm.formatted(""));
         pair.cli().run("deploy", file.toString()).ok();
         pair.shell("timed", "cd /root; echo one >changed; echo two >gone; echo same >same; touch /run/memory");

@@ -107,14 +107,17 @@ class PortableStateTest {
                 """
                 name: quick
                 vms:
-                  - {name: quick, image: busybox, hypervisor: qemu, cpus: 2, networks: [{type: nat}], command: [sleep, '1000'],
+                  - {name: quick, image: busybox, hypervisor: %s, cpus: 2, networks: [{type: nat}], command: [sleep, '1000'],
                      fastBoot: {cachedBootState: false, lazyInit: true, skipNonessential: true, parallel: true, delayedProbe: true}}
-                """);
+                """
+                        .formatted(PortableNodes.HYPERVISOR));
         Set<String> boots = new HashSet<>();
         for (int i = 0; i < 2; i++) {
             pair.cli().run("deploy", file.toString()).ok();
             pair.shell(
-                    "quick", "until grep -q virtio_rng /proc/modules; do sleep 0.2; done; ip address | grep 10.0.2.15");
+                    "quick",
+                    "until grep -q virtio_rng /proc/modules; do sleep 0.2; done; ip address show eth0 | grep 'inet "
+                            + PortableNodes.GUEST_ADDRESS + "'");
             pair.shell("quick", "until [ $(df -m / | awk 'END {print $2}') -gt 9000 ]; do sleep 0.2; done");
             String newestFirst = pair.shell("quick", "cat /proc/modules");
             assertTrue(newestFirst.indexOf("virtio_rng ") < newestFirst.indexOf("overlay "), newestFirst);

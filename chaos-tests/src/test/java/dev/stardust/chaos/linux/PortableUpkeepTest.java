@@ -27,8 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("linux-portable")
 @Timeout(480)
 class PortableUpkeepTest {
-    private static final String VM =
-            "image: busybox, memory: 128MiB, hypervisor: qemu, networks: [], placement: {prefer: {doomed: 'yes'}}, ";
+    private static final String VM = "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR
+            + ", networks: [], placement: {prefer: {doomed: 'yes'}}, ";
 
     /** Appends numbers, and tells each once it is flushed. */
     private static final String COUNTS =

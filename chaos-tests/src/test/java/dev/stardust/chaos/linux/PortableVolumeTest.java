@@ -110,7 +110,7 @@ class PortableVolumeTest {
     void whatWasSyncedIsThereAfterItsVmWasKilled() throws Exception {
         hold("victim", "deep:/data:size=64MiB", pair.first());
         pair.shell("victim", "echo synced >/data/file; sync /data/file");
-        pair.qemu("victim").destroyForcibly();
+        pair.guestProcess("victim").destroyForcibly();
         pair.awaitState("victim", "failed");
         once("deep:/data:ro", "true").refused(125, "not unmounted");
         String writes = "cat /data/file; dd if=/dev/zero of=/data/unwritten bs=1M count=40 2>/dev/null";

@@ -29,9 +29,8 @@ class SystemsTest {
     private static final int MAKE_S = 1200;
 
     /** With norandmaps, since QEMU translates a program anew for each address that it is loaded at. */
-    private static final String SYSTEM =
-            "name: system\nvms: [{name: system, image: of-%s, memory: 512MiB, hypervisor: qemu,"
-                    + " args: norandmaps, networks: [{type: nat}], disks: [%s]}]";
+    private static final String SYSTEM = "name: system\nvms: [{name: system, image: of-%s, memory: 512MiB, hypervisor: "
+            + PortableNodes.HYPERVISOR + "," + " args: norandmaps, networks: [{type: nat}], disks: [%s]}]";
 
     private static PortableNodes pair;
 
@@ -94,7 +93,11 @@ class SystemsTest {
                 .runLong("exec", "system", "sh", "-c", "until " + isUp + "; do sleep 5; done")
                 .ok();
         assertEquals("system\n", pair.shell("system", "uname -n"));
-        pair.shell("system", "grep 10.0.2.15 /proc/net/fib_trie && grep 10.0.2.3 /etc/resolv.conf");
+        pair.shell(
+                "system",
+                PortableNodes.ON_QEMU
+                        ? "grep 10.0.2.15 /proc/net/fib_trie && grep 10.0.2.3 /etc/resolv.conf"
+                        : "cut -f 2 /proc/net/route | grep -x 00000000 && grep nameserver /etc/resolv.conf");
         pair.shell("system", "echo late >>/root/said");
         pair.cli().runLong("restart", "--time", "1000", "system").ok(); // Fails unless it shuts down by itself.
         awaitAgent();
