@@ -88,7 +88,8 @@ class RolloutFaultTest {
 
     @Test
     void theNextLeaderRollsBackAVmThatHasFailedOver() throws Exception {
-        deployAndKillLeader(file(30, "rate_mibs=0 run_s=10")).refused(6, "the update was rolled back");
+        Cli.Answer answer = deployAndKillLeader(file(30, "rate_mibs=0 run_s=10"));
+        assertTrue(answer.code() == 6 && answer.err().contains("the update was rolled back"), answer::toString);
         assertAllRun(GOOD);
     }
 }

@@ -20,6 +20,7 @@ import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import dev.stardust.vm.catalog.VmEntry;
@@ -85,10 +86,18 @@ final class SnapshotRoutes {
             SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
             return new Inspected(
                     describe(picture, name, snapshot),
-                    VmRoutes.made(picture, snapshot.spec(), null),
+                    VmRoutes.made(picture, withSavedDisks(snapshot.spec()), null),
                     snapshot.spec().state(),
                     snapshot.part() == null ? null : snapshot.part().devices());
         });
+    }
+
+    /** A snapshot's disks are shown by their saved content, not by the image that they came from. */
+    private static ResolvedSpec withSavedDisks(ResolvedSpec saved) {
+        return saved.withSystem(
+                saved.disks().stream().map(disk -> disk.now(disk.manifest())).toList(),
+                saved.linux(),
+                saved.workload());
     }
 
     private static Snapshot describe(Picture picture, String name, SnapshotEntry entry) {
