@@ -67,7 +67,8 @@ class StrictCertificatesTest {
     private static void assertAnswers(int port, SSLContext trust) {
         ApiClient client = new ApiClient("127.0.0.1:" + port, "token", trust);
         assertEquals(
-                "answered", client.ask(Clusters.ENROL, new Clusters.Token("")).token());
+                "answered",
+                client.ask(Clusters.ENROL, new Clusters.Token("any")).token());
     }
 
     @Test
