@@ -4,6 +4,7 @@ import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -83,6 +84,7 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
         } finally {
             Files.deleteIfExists(kernel);
             Files.deleteIfExists(log);
+            Files.deleteIfExists(new SerialLogTimes(log).file());
         }
     }
 
