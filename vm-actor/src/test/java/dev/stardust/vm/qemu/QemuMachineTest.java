@@ -487,7 +487,7 @@ class QemuMachineTest {
         assertFalse(ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false));
         try (var left = Files.list(dir.resolve("destroyed"))) {
             assertEquals(
-                    List.of("preload.so", "serial.log"),
+                    List.of("preload.so", "serial.log", "serial.log.times"),
                     left.map(p -> p.getFileName().toString()).sorted().toList());
         }
     }
