@@ -2,21 +2,24 @@ package dev.stardust.cluster.registry;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
 import org.apache.ratis.grpc.server.GrpcLogAppender;
 import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.rpc.RpcFactory;
 import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.util.LifeCycle;
 
 /**
  * Ratis's gRPC, with reads that do not wait for the next regular heartbeat. For a read Ratis asks for a heartbeat and only then notes
  * which answers will count (ReadIndexHeartbeats): one that is sent in between does not, which costs half a second. So more are asked for.
- * Public only because Ratis makes it by its name.
+ * Its appender also works around two faults of failed joins. Public only because Ratis makes it by its name.
  */
 public final class PromptGrpc implements RpcType {
     private static final int[] AGAIN_MS = {3, 30};
@@ -42,8 +45,60 @@ public final class PromptGrpc implements RpcType {
     }
 
     private static final class Appender extends GrpcLogAppender {
+        /** Long enough for Ratis to replace the appender itself, where it does so. */
+        private static final long RESTART_MS = 200;
+
+        /** A silent listener makes every join fail while it has an appender: this lets the join's next attempt finish first. */
+        private static final long RESTART_SILENT_MS = 15_000;
+
+        private final AtomicBoolean stopped = new AtomicBoolean();
+
         Appender(RaftServer.Division server, LeaderState state, FollowerInfo follower) {
             super(server, state, follower);
+        }
+
+        /**
+         * Called once per round of the appender. Ratis gives up on a joining peer that is silent only when nothing was written for a whole
+         * election timeout, and until then refuses every other change of members. So the leader is asked to check the peer's progress.
+         */
+        @Override
+        public long getWaitTimeMs() {
+            if (!isMember()) {
+                getLeaderState().onFollowerSuccessAppendEntries(getFollower());
+            }
+            return super.getWaitTimeMs();
+        }
+
+        /**
+         * A peer that joined as a listener counts as joining until the leader changes. When another join fails, Ratis stops the appenders
+         * of all joining peers, and that listener would get no more entries. So the appender of a member is started again.
+         */
+        @Override
+        public CompletableFuture<LifeCycle.State> stopAsync() {
+            if (!stopped.getAndSet(true)) {
+                boolean answers = getFollower().getLastRpcResponseTime().elapsedTimeMs()
+                        < getServer().properties().maxRpcTimeoutMs();
+                CompletableFuture.delayedExecutor(answers ? RESTART_MS : RESTART_SILENT_MS, TimeUnit.MILLISECONDS)
+                        .execute(this::restartIfMissing);
+            }
+            return super.stopAsync();
+        }
+
+        private void restartIfMissing() {
+            DivisionInfo info = getServer().getInfo();
+            if (info.isAlive()
+                    && info.isLeader()
+                    && isMember()
+                    && info.getRoleInfoProto().getLeaderInfo().getFollowerInfoList().stream()
+                            .noneMatch(other ->
+                                    other.getId().getId().equals(getFollowerId().toByteString()))) {
+                getLeaderState().restart(this);
+            }
+        }
+
+        private boolean isMember() {
+            return RaftMembers.Membership.of(getServer().getRaftConf())
+                    .has(getFollowerId().toString());
         }
 
         @Override

@@ -453,11 +453,31 @@ class RaftRegistryTest {
         RaftRegistry one = peers.cluster(1).get(0);
         get(one.commit(TestPeers.put("k", "x")));
         RaftRegistry newcomer = peers.start(peers.joining("n2"));
-        AtomicBoolean triedOnce = new AtomicBoolean();
-        assertThrows(
-                ExecutionException.class,
-                () -> get(one.addPeer("dead", peers.address("n2"), () -> triedOnce.getAndSet(true))));
+        failToAdd(one, "dead", peers.address("n2"));
         assertEquals(List.of(), newcomer.voters(), "it has accepted no log");
+    }
+
+    @Test
+    void aJoinOfADeadPeerEndsOnABusyRegistryAndListenersStillFollow() throws Exception {
+        RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
+        RaftRegistry listener = peers.start(peers.joining("n2"));
+        assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n2", peers.address("n2"))));
+        failToAdd(one, "dead", peers.address("dead"));
+        get(one.commit(TestPeers.put("after", "x")));
+        until(
+                "the listener has the new entry",
+                () -> listener.now().get("after").isPresent());
+    }
+
+    /** Makes one attempt, during which the registry is never idle. */
+    private static void failToAdd(RaftRegistry leader, String id, String address) throws Exception {
+        AtomicBoolean triedOnce = new AtomicBoolean();
+        CompletableFuture<?> adding =
+                leader.addPeer(id, address, () -> triedOnce.getAndSet(true)).toCompletableFuture();
+        until(
+                "the attempt has ended",
+                () -> get(leader.commit(TestPeers.put("busy", ""))).applied() && adding.isDone());
+        assertTrue(adding.isCompletedExceptionally());
     }
 
     @Test
