@@ -46,6 +46,9 @@ final class RaftProperty {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(p, ms(timeoutMs));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(p, ms(2 * timeoutMs));
         RaftServerConfigKeys.LeaderElection.setPreVote(p, true);
+        // By default the leader soon tries a dead peer only every 5 s. One that returns should hear from it before it
+        // stands for election.
+        RaftServerConfigKeys.Log.Appender.setRetryPolicy(p, "1ms,10, " + timeoutMs / 4 + "ms,1000000000");
         // By default a pause of a minute closes the server for good while the process stays up.
         RaftServerConfigKeys.setCloseThreshold(p, TimeDuration.valueOf(1, TimeUnit.DAYS));
     }

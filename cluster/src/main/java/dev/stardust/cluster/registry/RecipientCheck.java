@@ -8,12 +8,14 @@ import java.lang.reflect.Proxy;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.util.ProtoUtils;
 
 /**
  * Rejects Raft requests that are addressed to another peer. Ratis checks only the group, so a new node at the address of a dead peer would
- * acknowledge entries for both, and count twice towards a majority.
+ * acknowledge entries for both, and count twice towards a majority. Also keeps Ratis from shutting down listeners.
  */
 final class RecipientCheck implements InvocationHandler {
     private final RaftServer server;
@@ -39,10 +41,26 @@ final class RecipientCheck implements InvocationHandler {
             check(vote.getServerRequest());
         }
         try {
-            return method.invoke(server, arguments);
+            Object result = method.invoke(server, arguments);
+            return result instanceof RequestVoteReplyProto reply ? withoutShutdownOfListener(reply) : result;
         } catch (InvocationTargetException e) {
             throw e.getCause();
         }
+    }
+
+    /**
+     * A voter that became a listener while it was down still stands for election. Ratis takes it for a removed peer and shuts it down,
+     * often before the log with its new role has reached it.
+     */
+    private RequestVoteReplyProto withoutShutdownOfListener(RequestVoteReplyProto reply) throws IOException {
+        if (!reply.getShouldShutdown()) {
+            return reply;
+        }
+        RaftServer.Division division = server.getDivision(
+                ProtoUtils.toRaftGroupId(reply.getServerReply().getRaftGroupId()));
+        boolean member = RaftMembers.Membership.of(division.getRaftConf())
+                .has(reply.getServerReply().getRequestorId().toStringUtf8());
+        return reply.toBuilder().setShouldShutdown(!member).build();
     }
 
     private void check(RaftRpcRequestProto request) throws IOException {

@@ -272,6 +272,12 @@ class RaftRegistryTest {
 
         until("n4 knows that it votes", () -> peers.running.get("n4").voters().contains("n4"));
         peers.stop("n1");
+        until("n4 has restarted as a voter", () -> peers.running
+                .get("n4")
+                .host()
+                .division()
+                .filter(division -> division.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING)
+                .isPresent());
         assertTrue(peers.running.get("n2").reachesMajority(), "two of three are there, though none of them leads yet");
         assertTrue(get(peers.running.get(peers.leader()).commit(TestPeers.put("k", "of two")))
                 .applied());
