@@ -96,9 +96,13 @@ static bool put_owner(const char *id) {
     return put_text(owner_file, line, true);
 }
 
+static bool keygen_runs(void) {
+    return keygen >= 0 && poll(&(struct pollfd){.fd = keygen, .events = POLLIN}, 1, 0) == 0;
+}
+
 /* A guest may have been copied while its own keys were being generated. Returns whether it was. */
 static bool stop_keygen(void) {
-    bool ran = keygen >= 0 && poll(&(struct pollfd){.fd = keygen, .events = POLLIN}, 1, 0) == 0;
+    bool ran = keygen_runs();
     if (ran) {
         kill(keygen_pid, SIGKILL);
     }
@@ -139,19 +143,38 @@ void identity_await_keys(void) {
     }
 }
 
-/* Not at once: an emulated guest that has just gone on takes a third of a second to reach its disk. */
-static void keep_identity(void) {
-    static const char *const files[] = {"/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/hostname", "/etc/hosts", owner_file};
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        int fd = open(files[i], O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-        if (fd >= 0) {
-            fsync(fd);
-            close(fd);
-        }
+static void sync_file(const char *path) {
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd >= 0) {
+        fsync(fd);
+        close(fd);
     }
 }
 
+static void keep_identity(void);
+
+/* Not at once: an emulated guest that has just gone on takes a third of a second to reach its disk. */
 static struct timer keeping = {.fire = keep_identity};
+
+/* The owner comes last. If it survived a power cut and the new keys did not, they would stay empty and sshd would not start. */
+static void keep_identity(void) {
+    static const char *const files[] = {"/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/hostname", "/etc/hosts"};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        sync_file(files[i]);
+    }
+    if (keygen_runs()) {
+        timer_set(&keeping, KEEP_IDENTITY_MS);
+        return;
+    }
+    glob_t found;
+    if (glob(host_keys, 0, NULL, &found) == 0) {
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+            sync_file(found.gl_pathv[i]);
+        }
+    }
+    globfree(&found);
+    sync_file(owner_file);
+}
 
 /* --- at boot --- */
 
