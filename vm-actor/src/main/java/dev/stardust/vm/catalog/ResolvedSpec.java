@@ -291,35 +291,21 @@ public record ResolvedSpec(
         return SpecResolver.resolve(spec, images, bases, kernels, sizes);
     }
 
-    private ResolvedSpec with(List<Nic> otherNetworks, Extras otherExtras, Hypervisor otherHypervisor) {
+    private ResolvedSpec copy(
+            Boot boot,
+            List<Disk> disks,
+            List<Nic> networks,
+            Extras extras,
+            Hypervisor hypervisor,
+            ImageLinux linux,
+            Workload workload,
+            String id) {
         return new ResolvedSpec(
                 name,
                 memoryMib,
                 cpus,
                 boot,
                 disks,
-                otherNetworks,
-                otherExtras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                otherHypervisor,
-                linux,
-                workload,
-                itself,
-                id);
-    }
-
-    /** The same with other disks, and the Linux and command that go with them. */
-    public ResolvedSpec withSystem(List<Disk> otherDisks, ImageLinux otherLinux, Workload otherWorkload) {
-        return new ResolvedSpec(
-                name,
-                memoryMib,
-                cpus,
-                boot,
-                otherDisks,
                 networks,
                 extras,
                 base,
@@ -328,10 +314,19 @@ public record ResolvedSpec(
                 strict,
                 spread,
                 hypervisor,
-                otherLinux,
-                otherWorkload,
+                linux,
+                workload,
                 itself,
                 id);
+    }
+
+    private ResolvedSpec with(List<Nic> otherNetworks, Extras otherExtras, Hypervisor otherHypervisor) {
+        return copy(boot, disks, otherNetworks, otherExtras, otherHypervisor, linux, workload, id);
+    }
+
+    /** The same with other disks, and the Linux and command that go with them. */
+    public ResolvedSpec withSystem(List<Disk> otherDisks, ImageLinux otherLinux, Workload otherWorkload) {
+        return copy(boot, otherDisks, networks, extras, hypervisor, otherLinux, otherWorkload, id);
     }
 
     /**
@@ -470,24 +465,7 @@ public record ResolvedSpec(
 
     /** The same that starts that. */
     public ResolvedSpec withBoot(Boot other) {
-        return new ResolvedSpec(
-                name,
-                memoryMib,
-                cpus,
-                other,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                itself,
-                id);
+        return copy(other, disks, networks, extras, hypervisor, linux, workload, id);
     }
 
     /** The same with networks as a host has made them, addresses and all. */
@@ -574,15 +552,12 @@ public record ResolvedSpec(
     public void requireMovable() {
         requireSavable();
         if (!extras.volumes().isEmpty()) {
+            String names = extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + name + " has volumes (" + volumeNames()
+                    "VM " + name + " has volumes (" + names
                             + "), which a base cannot have: keep it by 'snapshot create'");
         }
-    }
-
-    private String volumeNames() {
-        return extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
     }
 
     /** The same with these folders of its host. */
@@ -592,24 +567,7 @@ public record ResolvedSpec(
 
     /** Returns this spec with another id, or without one if {@code newId} is null. */
     public ResolvedSpec withId(String newId) {
-        return new ResolvedSpec(
-                name,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                itself,
-                newId);
+        return copy(boot, disks, networks, extras, hypervisor, linux, workload, newId);
     }
 
     /** Whether both specs describe the same VM, and not just two VMs of one name. */
