@@ -47,7 +47,8 @@ final class LifecycleCommands {
     @Command(
             name = "stop",
             mixinStandardHelpOptions = true,
-            description = "Ends VMs; their disks are kept, but for those of --rm. A running migration is cancelled.")
+            description =
+                    "Stop VMs and keep their disks; a VM started with --rm is removed. A running migration is cancelled.")
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
         private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
@@ -185,7 +186,7 @@ final class LifecycleCommands {
     static final class Remove extends OnVms {
         @Option(
                 names = {"-f", "--force"},
-                description = "also when running or migrating, when its host is lost, or when it is gone already")
+                description = "Also remove a VM that is running, migrating or on a dead host, and ignore a missing VM.")
         private boolean force;
 
         @Override

@@ -90,7 +90,7 @@ final class SnapshotPruneCommand extends AskCommand<Named[]> {
     @Override
     Named[] ask(ApiClient client) {
         if (keep < 0) {
-            throw new CliException(CliException.USAGE, "--keep-last is a number from 0 on, not " + keep);
+            throw new CliException(CliException.USAGE, "--keep-last must be 0 or more, not " + keep);
         }
         List<Snapshot> all = List.of(SnapshotCommand.of(client, vm));
         boolean vmExists = all.stream().anyMatch(snapshot -> !snapshot.notes().contains(Snapshots.EARLIER_VM))

@@ -58,7 +58,7 @@ final class VmRevival {
 
     /** Withdraws a shutdown request that failed; true if no other one is pending. */
     boolean shutdownRefused() {
-        return --shutdownRequests == 0;
+        return shutdownRequests > 0 && --shutdownRequests == 0; // A late refusal may be from before a restart.
     }
 
     /** The VM as if nobody had asked to stop it. */
