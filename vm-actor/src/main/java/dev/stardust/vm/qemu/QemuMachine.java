@@ -175,7 +175,7 @@ public final class QemuMachine implements LocalMachine {
 
     private void restore(MachineState state, boolean runs) {
         life.requireNew();
-        parts.restore(parts.kind().open(state), runs);
+        parts.restore(DhcpLeases.clear(parts.kind().open(state)), runs);
         life.restored();
     }
 
