@@ -6,11 +6,16 @@ import dev.stardust.chaos.External;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
+import java.lang.reflect.Modifier;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 
 /** Checks that Java programs which were compiled against an older version work with the current one. */
 final class JavaCompatibility {
@@ -63,9 +68,50 @@ final class JavaCompatibility {
                         older.classPath(),
                         "--new-classpath",
                         current.classPath(),
+                        "--exclude",
+                        String.join(";", hiddenTypes(older)),
                         "--ignore-missing-classes",
                         "--only-incompatible",
                         "--error-on-binary-incompatibility"));
+    }
+
+    /** Types that are public themselves but nested in a type that is not. No program can name them, yet japicmp would compare them. */
+    private static List<String> hiddenTypes(Version version) throws IOException {
+        List<URL> urls = new ArrayList<>();
+        for (String jar : version.classPath().split(":")) {
+            urls.add(Path.of(jar).toUri().toURL());
+        }
+        List<String> hidden = new ArrayList<>();
+        try (URLClassLoader loader =
+                new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader())) {
+            for (String jar : moduleJars(version)) {
+                for (String name : nestedTypes(jar)) {
+                    Class<?> type = Class.forName(name, false, loader);
+                    if (Modifier.isPublic(type.getModifiers()) && !isAccessible(type)) {
+                        hidden.add(name);
+                    }
+                }
+            }
+        } catch (ClassNotFoundException e) {
+            throw new IOException("cannot load " + e.getMessage() + " from " + version.home(), e);
+        }
+        return hidden;
+    }
+
+    private static List<String> nestedTypes(String jar) throws IOException {
+        try (ZipFile zip = new ZipFile(jar)) {
+            return zip.stream()
+                    .map(ZipEntry::getName)
+                    .filter(name -> name.contains("$") && name.endsWith(".class"))
+                    .map(name -> name.substring(0, name.lastIndexOf('.')).replace('/', '.'))
+                    .toList();
+        }
+    }
+
+    private static boolean isAccessible(Class<?> type) {
+        return type == null
+                || ((type.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) != 0
+                        && isAccessible(type.getEnclosingClass()));
     }
 
     private static List<String> moduleJars(Version version) {
