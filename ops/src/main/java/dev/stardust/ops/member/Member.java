@@ -37,7 +37,6 @@ import dev.stardust.migration.actor.PageOffers;
 import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.actor.Leader;
-import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
@@ -255,17 +254,19 @@ public final class Member implements AutoCloseable {
         vmHost.resume(running);
         enter(self);
         keepers.serve(registry, chunks, data);
+        NodeGuardian guardian = new NodeGuardian(this);
         node = opening(ClusterNode.start(
                 self,
                 () -> directory.seedNodes(identity.hostId(), self),
                 NodeWireTypes.all(),
                 directory,
-                () -> NodeGuardian.create(this),
+                guardian::create,
                 credentials));
         opened.push(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         opened.push(new CopyKeeper(identity.hostId(), registry, catalog, chunks, (long) settings.copyMibs() << 20));
         opened.push(new SpaceKeeper(identity.hostId(), registry, keepers.events(), data));
         opening(keepers).begin(this);
+        guardian.awaitInventory();
     }
 
     /** Takes a second where there is a KVM, during which the other parts start. */
@@ -570,10 +571,6 @@ public final class Member implements AutoCloseable {
                 other -> hosts.actor(other, Migrations.NAME),
                 workers::vms,
                 MigrationLimits.defaults().withDowntimeLimit(settings.downtimeLimitMs()));
-    }
-
-    Behavior<Scheduler.Command> schedulerBehavior() {
-        return Scheduler.create(catalog, hosts, keepers.events());
     }
 
     /** What to do with what is found on this host. */

@@ -6,9 +6,13 @@ import dev.stardust.migration.actor.Migrations;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The top of a node's actors. It is made anew whenever the actor system is, and then takes the machines up again that
@@ -18,20 +22,43 @@ final class NodeGuardian {
     /** It has nothing to be told. */
     enum Command {}
 
-    private NodeGuardian() {}
+    private static final Logger LOG = LoggerFactory.getLogger(NodeGuardian.class);
+    private static final long INVENTORY_LIMIT_S = 10;
 
-    static Behavior<Command> create(Member member) {
+    private final Member member;
+    private final CountDownLatch inventoryRead = new CountDownLatch(1);
+
+    NodeGuardian(Member member) {
+        this.member = member;
+    }
+
+    /**
+     * Waits until the host has read its inventory, so that a VM can be started as soon as the node reports that it is a
+     * member. The inventory would mark a VM that is placed earlier as failed. The wait is limited, because a node that
+     * has lost its majority must still serve its API.
+     */
+    void awaitInventory() throws InterruptedException {
+        if (!inventoryRead.await(INVENTORY_LIMIT_S, TimeUnit.SECONDS)) {
+            LOG.warn("this host has not read its inventory yet, and starts no VM until it has");
+        }
+    }
+
+    Behavior<Command> create() {
         return Behaviors.setup(context -> {
             context.spawn(member.chunks().behavior(), ChunkShards.NAME);
             ActorRef<HostActor.Command> host = context.spawn(member.hostBehavior(), HostActor.NAME);
             ActorRef<Migrations.Command> migrations = context.spawn(member.migrationsBehavior(host), Migrations.NAME);
-            context.spawn(member.schedulerBehavior(), Scheduler.NAME);
+            context.spawn(
+                    Scheduler.create(
+                            member.catalog(), member.hosts(), member.keepers().events()),
+                    Scheduler.NAME);
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             member.machineEvents().to(host, migrations);
             member.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {
                     host.tell(new HostActor.TakeUp(steps));
+                    inventoryRead.countDown();
                 }
             });
             return Behaviors.empty();
