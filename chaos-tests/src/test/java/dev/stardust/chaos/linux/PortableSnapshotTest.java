@@ -141,6 +141,7 @@ class PortableSnapshotTest {
                 cat /proc/sys/kernel/random/uuid >/etc/ssh/ssh_host_ed25519_key' >/bin/ssh-keygen; chmod +x /bin/ssh-keygen
                 """);
         int counted = count("first");
+        assertLeasesTheFirstAddress("first");
 
         pair.cli().run("clone", "first", "--count", "2").ok();
         pair.cli()
@@ -165,6 +166,7 @@ class PortableSnapshotTest {
             pair.shell(copy, "echo own >/root/shared");
         }
         assertEquals("of all\n", pair.shell("first", "cat /root/shared"));
+        assertLeasesTheFirstAddress("far");
         pair.run("-d", "--memory", "128MiB", "-p", port + ":80", "busybox", "sleep", "9")
                 .refused(125, "port " + port, "leads to VM first");
         Cli.Answer taken = pair.cli().run("clone", "first", "--name", "far");
@@ -179,6 +181,14 @@ class PortableSnapshotTest {
         List<String> booted = pair.shell("booted", asked).lines().toList();
         assertEquals("not synced", booted.get(0));
         booted.forEach(line -> assertTrue(seen.add(line), "a copy that boots shares " + line));
+    }
+
+    /** On QEMU's user network, published ports lead to that address only. */
+    private static void assertLeasesTheFirstAddress(String vm) throws Exception {
+        if (pair.vm(vm).path("hypervisor").asText().startsWith("qemu")) {
+            String lease = pair.shell(vm, "busybox udhcpc -i eth0 -n -q -f -s /bin/true 2>&1");
+            assertTrue(lease.contains("lease of 10.0.2.15 obtained"), lease);
+        }
     }
 
     @Test
