@@ -1,6 +1,9 @@
 package dev.stardust.chunk.format;
 
 import java.io.BufferedInputStream;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
@@ -12,6 +15,9 @@ import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
 final class GzipMembers extends InputStream {
     private static final int MAGIC_FIRST = 0x1f;
     private static final int MAGIC_SECOND = 0x8b;
+    private static final int HEADER_BYTES = 10;
+    private static final int FLAGS_AT = 3;
+    private static final int HAS_EXTRA_FIELD = 1 << 2;
 
     /** More than this after the last member is not a signature but data that would be lost. */
     private static final int MAX_TRAILER_BYTES = 64 << 10;
@@ -23,7 +29,31 @@ final class GzipMembers extends InputStream {
 
     GzipMembers(BufferedInputStream source) throws IOException {
         this.source = source;
-        member = new GzipCompressorInputStream(source);
+        member = openMember();
+    }
+
+    /** Hides the extra field from the library, which rejects free-form ones such as the footer of a stargz layer. */
+    private InputStream openMember() throws IOException {
+        DataInputStream data = new DataInputStream(source);
+        byte[] header = new byte[HEADER_BYTES];
+        data.readFully(header);
+        if ((header[FLAGS_AT] & HAS_EXTRA_FIELD) != 0) {
+            header[FLAGS_AT] = (byte) (header[FLAGS_AT] & ~HAS_EXTRA_FIELD);
+            data.skipNBytes(Short.toUnsignedInt(Short.reverseBytes(data.readShort())));
+        }
+        InputStream edited = new ByteArrayInputStream(header);
+        // Unlike a SequenceInputStream this supports mark and reset, with which the library stops at the member's end.
+        return new GzipCompressorInputStream(new FilterInputStream(source) {
+            @Override
+            public int read() throws IOException {
+                return (edited.available() > 0 ? edited : in).read();
+            }
+
+            @Override
+            public int read(byte[] bytes, int offset, int length) throws IOException {
+                return (edited.available() > 0 ? edited : in).read(bytes, offset, length);
+            }
+        });
     }
 
     @Override
@@ -50,7 +80,7 @@ final class GzipMembers extends InputStream {
         int second = source.read();
         source.reset();
         if (first == MAGIC_FIRST && (second == MAGIC_SECOND || second < 0)) {
-            return new GzipCompressorInputStream(source);
+            return openMember();
         }
         int nonZero = 0;
         for (int next = source.read(); next >= 0; next = source.read()) {

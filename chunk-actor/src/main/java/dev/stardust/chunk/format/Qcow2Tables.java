@@ -35,6 +35,7 @@ final class Qcow2Tables {
     private final int clusterBytes;
     private final long diskBytes;
     private final long features;
+    private int decompressed;
 
     private Qcow2Tables(ImageFile file) throws IOException {
         this.file = file;
@@ -98,6 +99,10 @@ final class Qcow2Tables {
     }
 
     private boolean decompressesFrom(long offset) throws IOException {
+        // Only clusters that end in the file's last sector get here, and each takes at least one byte of it.
+        if (++decompressed > ImageFile.SECTOR_BYTES) {
+            throw file.damaged("its compressed qcow2 clusters overlap");
+        }
         byte[] bytes = new byte[(int) (file.size() - offset)];
         file.read(offset, bytes.length, BIG_ENDIAN).get(bytes);
         InputStream rest = new ByteArrayInputStream(bytes);

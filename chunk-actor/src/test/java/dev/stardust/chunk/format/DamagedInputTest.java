@@ -313,6 +313,37 @@ class DamagedInputTest {
         }
     }
 
+    /** The last member of a stargz layer is empty, and has an extra field that is not made of subfields. */
+    @Test
+    void aGzipMemberMayHaveAFreeFormExtraField() throws IOException {
+        byte[] empty = TestOci.gzip(new byte[0]);
+        byte[] extra = "0000000000000400STARGZ".getBytes(StandardCharsets.US_ASCII);
+        empty[3] |= 4;
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        bytes.write(TestOci.gzip(disk));
+        bytes.write(empty, 0, 10);
+        bytes.write(new byte[] {(byte) extra.length, 0});
+        bytes.write(extra);
+        bytes.write(empty, 10, empty.length - 10);
+        Path file = Files.write(dir.resolve("in"), bytes.toByteArray());
+        assertArrayEquals(disk, imported(file));
+
+        truncate(file, Files.size(file) - empty.length);
+        assertRefused(file, "truncated");
+    }
+
+    @Test
+    void aQcow2WhoseClustersAllOverlapAtItsEndIsRefused() throws IOException {
+        Path file = create("qemu-img create -qf qcow2 in 64M; qemu-io -c 'write -c -P 129 0 64k' in");
+        ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file));
+        int l2 = (int) image.getLong((int) image.getLong(40));
+        long entry = image.getLong(l2) | 1L << 54; // One more sector, which lies beyond the end of the file.
+        for (int i = 0; i < 1024; i++) {
+            image.putLong(l2 + i * Long.BYTES, entry);
+        }
+        assertRefused(Files.write(file, image.array()), "clusters overlap");
+    }
+
     @Test
     void aDamagedTarHeaderIsRefused() throws IOException {
         byte[] tar = tree();
