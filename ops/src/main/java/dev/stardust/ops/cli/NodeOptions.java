@@ -17,6 +17,7 @@ import picocli.CommandLine.Option;
 /** Which node to talk to, and with which token: flags, else environment, else the local defaults. */
 final class NodeOptions {
     private static final String HTTPS = "https://";
+    private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
 
     @Option(
             names = "--node",
@@ -43,9 +44,9 @@ final class NodeOptions {
         Path authority = (tokenFile != null ? tokenFile : defaultTokenFile()).resolveSibling(TokenFile.AUTHORITY);
         try {
             String host = address.substring(0, colon);
-            boolean ownAddress = Proxies.literalAddress(host).isPresent() && isHere(host);
-            Proxies proxies =
-                    ownAddress ? Proxies.NONE : new Proxies(CliContext.current().environment());
+            Proxies proxies = namesThisMachine(host, HOST_NAME)
+                    ? Proxies.NONE
+                    : new Proxies(CliContext.current().environment());
             // What stays on this machine needs no handshake, which takes a command twice as long.
             boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
             return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies);
@@ -55,6 +56,14 @@ final class NodeOptions {
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot speak TLS to " + address + ": " + e.getMessage());
         }
+    }
+
+    /** Decides without a DNS lookup, which may not work behind a proxy. The token for a local node must not reach the proxy. */
+    static boolean namesThisMachine(String host, Path hostName) throws IOException {
+        return Proxies.literalAddress(host).isPresent()
+                ? isHere(host)
+                : Files.isReadable(hostName)
+                        && Files.readAllLines(hostName).stream().anyMatch(host::equalsIgnoreCase);
     }
 
     private static boolean usesProxy(Proxies proxies, String address) {

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
@@ -10,6 +11,7 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +29,14 @@ class NodeProxyTest {
         Map<String, String> environment = Map.of("HTTP_PROXY", proxy, "STARDUST_DATA", dir.toString());
         CliContext context = new CliContext(dir, environment, InputStream.nullInputStream(), output, output);
         return Main.runTyped(context, "kernel", "ls", "--node", node);
+    }
+
+    @Test
+    void theHostNameOfThisMachineIsNotRemote() throws IOException {
+        Path hostName = Files.writeString(dir.resolve("hostname"), "here.invalid\n");
+        assertTrue(NodeOptions.namesThisMachine("Here.invalid", hostName));
+        assertFalse(NodeOptions.namesThisMachine("node.invalid", hostName));
+        assertFalse(NodeOptions.namesThisMachine("here.invalid", dir.resolve("missing")));
     }
 
     @Test
