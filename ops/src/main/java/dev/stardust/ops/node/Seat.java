@@ -17,7 +17,6 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -153,13 +152,16 @@ final class Seat implements AutoCloseable {
 
     /**
      * Returns the identity with which a node outside any cluster enters this one. The Raft state of a failed attempt with another cluster
-     * is deleted. The node then takes a new id, because that cluster may count the old one as a voter.
+     * is moved aside, not deleted: after the loss of {@code id.json}, it may be the only copy of a cluster's state. The node then takes a
+     * new id, because that cluster may count the old one as a voter.
      */
     synchronized Identity identityIn(String cluster, long generation) throws IOException {
         Identity next = identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
         Path raft = next.raftFolder(settings.data());
         if (Files.exists(raft) && !Files.exists(raft.resolve(next.group().toString()))) {
-            FileTree.delete(raft);
+            Path aside = raft.resolveSibling("abandoned-" + raft.getFileName() + "-" + System.currentTimeMillis());
+            Files.move(raft, aside);
+            LOG.warn("moved the Raft state of another cluster to {}; delete it if it is from a failed join", aside);
             identity = Identity.create(settings.data(), settings.name());
         }
         return identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
