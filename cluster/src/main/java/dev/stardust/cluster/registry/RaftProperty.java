@@ -74,8 +74,7 @@ final class RaftProperty {
         RaftServerConfigKeys.Snapshot.setTriggerWhenStopEnabled(p, false);
         RaftServerConfigKeys.Snapshot.setTriggerWhenRemoveEnabled(p, false);
         // A snapshot is sent in chunks of 16 MB. The default, eight at once and 3 s for each, overtaxes a node's heap
-        // and slow networks.
-        // The chunks stay that large because older nodes can install only a snapshot of one chunk.
+        // and slow networks. The chunks stay that large because older nodes can install only a snapshot of one chunk.
         GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(p, 2);
         GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(p, ms(SNAPSHOT_CHUNK_MS));
     }

@@ -70,8 +70,7 @@ final class SnapshotFiles {
         RegistrySnapshot.write(state, temporary);
         MD5Hash md5 = MD5FileUtil.computeMd5ForFile(temporary.toFile());
         // In this order: Ratis deletes a digest without a snapshot at any time, and at its start skips a snapshot
-        // without a digest.
-        // Both must be durable before the log is cut.
+        // without a digest. Both must be durable before the log is cut.
         DurableFiles.publish(temporary, file);
         MD5FileUtil.saveMD5File(file.toFile(), md5);
         DurableFiles.syncFolder(file.toAbsolutePath().getParent());
