@@ -104,7 +104,7 @@ final class Upload {
 
     /** The same for what comes from there. */
     static <A> A to(ApiClient client, InputStream in, String image, Function<String, A> use) {
-        Upload upload = new Upload(client, "-", image, true);
+        Upload upload = new Upload(client, "-", image == null ? "stdin" : image, true);
         try {
             return upload.used(in, image, use);
         } catch (IOException e) {

@@ -9,6 +9,7 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -213,16 +214,15 @@ final class VolumeCommand {
 
         @Override
         Volumes.Volume ask(ApiClient client) {
-            Path source = file.toString().equals("-") ? Path.of("/dev/stdin") : file;
-            if (!Files.isReadable(source)) {
+            Function<String, Volumes.Volume> use = path ->
+                    Jobs.run(client, Volumes.IMPORT, new Volumes.FromFile(path, size, host), name, state -> {}, name);
+            if (file.toString().equals("-")) {
+                return Upload.to(client, CliContext.current().in(), null, use);
+            }
+            if (!Files.isReadable(file)) {
                 throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
             }
-            return Upload.to(
-                    client,
-                    source,
-                    null,
-                    path -> Jobs.run(
-                            client, Volumes.IMPORT, new Volumes.FromFile(path, size, host), name, state -> {}, name));
+            return Upload.to(client, file, null, use);
         }
 
         @Override
