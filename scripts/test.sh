@@ -48,21 +48,23 @@ run_tests() { # test or soak, arguments
   return "$status"
 }
 
-# All tests, also when some fail: the summary lists those. Most tests wait more than they compute, so two lanes run at once.
+# All tests, also when some fail: the summary lists those. The modules' tests wait much, so a second lane runs beside them.
 test_all() {
   local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
   maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true)
   mkdir -p "$root/target"
-  stage "tests with labs and Linux guests run beside the others; their output is in ${log#"$root"/}"
+  stage "a second lane of tests starts; its output is in ${log#"$root"/}"
   test_beside >"$log" 2>&1 &
   lane=$!
   [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
   test_part unit || status=1
-  maven+=(-Dlinux.tests.none=true)
-  test_part chaos || status=1
-  stage "waiting for the tests with labs and Linux guests"
+  [ "$vmm_place" != lab ] || test_part linux-portable || status=1
+  stage "waiting for the second lane"
   wait "$lane" || status=1
   grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
+  # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
+  maven+=(-Dlinux.tests.none=true)
+  test_part chaos || status=1
   if [ -z "$soak" ]; then
     nice -n 19 "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
     lint=$!
@@ -78,7 +80,7 @@ test_all() {
   return "$status"
 }
 
-# The second lane: tests that may need a lab, then those with Linux guests. Runs in a subshell.
+# The second lane, in a subshell: tests that may need a lab. Those with Linux guests follow in the shorter lane.
 test_beside() {
   local status=0
   maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
@@ -88,7 +90,7 @@ test_beside() {
   fi
   maven+=(-Dvmm.tests.none=true)
   test_part linux || status=1
-  test_part linux-portable || status=1
+  [ "$vmm_place" = lab ] || test_part linux-portable || status=1
   return "$status"
 }
 
