@@ -165,6 +165,8 @@ class UpkeepTest {
         for (int trip = 1; trip == 1 || (ours && !mapsItsCopy("back")); trip++) {
             assertTrue(trip <= 10, "its copy is never mapped");
             sent("back", "node-2");
+            // Nothing shows the sync, which starts after half a second, so each trip stays away longer.
+            awaitHeartbeats("back", "node-2", 8 * trip);
             long back = sent("back", "node-1");
             assertTrue(back < 16 << 20, "sent " + back);
         }
@@ -172,6 +174,24 @@ class UpkeepTest {
         FileTree.delete(cluster.nodes().member("node-2").data().resolve("moved"));
         assertTrue(sent("back", "node-2") > 32 << 20, "also what it has not touched since");
         operator.out("deployment rm --force back");
+    }
+
+    private static void awaitHeartbeats(String vm, String host, int count) {
+        Path log = cluster.nodes().member(host).serialLog(vm);
+        long last = GuestLog.read(log).last().orElseThrow().n() + count;
+        LocalCluster.await(
+                vm + " sends heartbeats",
+                Operator.LIMIT_MS,
+                () -> GuestLog.read(log).last().orElseThrow().n() >= last);
+    }
+
+    /** Returns the SHA-256 that the guest has computed of its disk. */
+    private static String awaitDiskRead(String vm, String host) {
+        Path log = cluster.nodes().member(host).serialLog(vm);
+        LocalCluster.await(vm + " has read its disk", Operator.LIMIT_MS, () -> GuestLog.read(log)
+                .diskSha256()
+                .isPresent());
+        return GuestLog.read(log).diskSha256().orElseThrow();
     }
 
     private static boolean mapsItsCopy(String vm) throws IOException {
@@ -467,6 +487,8 @@ class UpkeepTest {
         byte[] used = image("used", 1);
         image("unused", 2);
         operator.out("run --name reader --memory 32MiB --host node-2 --image used --args rate_mibs=0");
+        // Until then its host fetches chunks, which would hide the freed space.
+        awaitDiskRead("reader", "node-2");
         operator.out("snapshot create reader --name kept --type disk");
         operator.out("image rm unused");
         long before = diskBytes();
@@ -483,13 +505,9 @@ class UpkeepTest {
         operator.out("image rm used");
         operator.out("prune");
         operator.out("run --name later --host node-3 --from kept");
-        Path log = cluster.nodes().member("node-3").serialLog("later");
-        LocalCluster.await("it has read its disk", Operator.LIMIT_MS, () -> GuestLog.read(log)
-                .diskSha256()
-                .isPresent());
         assertEquals(
                 HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(used)),
-                GuestLog.read(log).diskSha256().orElseThrow());
+                awaitDiskRead("later", "node-3"));
 
         operator.out("rm --force later");
         operator.out("snapshot rm kept");
