@@ -56,6 +56,10 @@ test_all() {
   stage "a second lane of tests starts; its output is in ${log#"$root"/}"
   test_beside >"$log" 2>&1 &
   lane=$!
+  if [ -z "$soak" ]; then
+    when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
+    lint=$!
+  fi
   [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
   test_part unit || status=1
   [ "$vmm_place" != lab ] || test_part linux-portable || status=1
@@ -65,10 +69,6 @@ test_all() {
   # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
   maven+=(-Dlinux.tests.none=true)
   test_part chaos || status=1
-  if [ -z "$soak" ]; then
-    nice -n 19 "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
-    lint=$!
-  fi
   # These kill hosts and wait for the cluster to recover, which other clusters would delay.
   maven+=(-Dordinary.tests.none=true -Dalone.tests.none=false)
   test_part chaos || status=1
@@ -78,6 +78,12 @@ test_all() {
     cat "$lint_log"
   fi
   return "$status"
+}
+
+# Replaces this subshell with a command that gets only idle CPU time. Linux shares the CPUs by session before it looks
+# at a process's niceness, so the command needs a session of its own with the lowest weight.
+when_idle() { # command...
+  exec setsid --wait nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
 }
 
 # The second lane, in a subshell: tests that may need a lab. Those with Linux guests follow in the shorter lane.
