@@ -23,9 +23,25 @@ int memcmp(const void *a, const void *b, size_t n)
 	return 0;
 }
 
+/*
+ * QEMU's UART overwrites a byte that the host has not read yet. Our VMM, which passes tsc_khz, accepts every byte at once,
+ * and asking it would double the exits.
+ */
+static void await_transmitter(void)
+{
+	enum { LINE_STATUS = 0x3fd, TRANSMITTER_EMPTY = 0x20 };
+	if (options.tsc_khz)
+		return;
+	uint8_t status;
+	do
+		asm volatile("in %1, %0" : "=a"(status) : "Nd"((uint16_t)LINE_STATUS));
+	while (!(status & TRANSMITTER_EMPTY));
+}
+
 /* A byte is an exit of 28 us, a line several ms: each byte counts as a sign of life, else lines would look like gaps. */
 static void put(char c)
 {
+	await_transmitter();
 	out8(0x3f8, c);
 	stamp(0);
 }
