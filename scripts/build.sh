@@ -143,9 +143,12 @@ bulk_flags=(-XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=4 -XX:Tier4Invoc
   -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000
   -Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider -Dslf4j.internal.verbosity=WARN)
 
+# Scripts parse the output of these JVMs, so JVM warnings must not go to standard output, which is their default.
+tool_flags=("${access_flags[@]}" "${native_flags[@]}" -Xlog:disable -Xlog:all=warning:stderr)
+
 # A main class of chaos-tests that is no command.
 java_tool() { # class, arguments
-  "$(java_bin)" "${access_flags[@]}" "${native_flags[@]}" -cp "$root/chaos-tests/target/classes:$(cat "$root/ops/target/classpath")" "$@"
+  "$(java_bin)" "${tool_flags[@]}" -cp "$root/chaos-tests/target/classes:$(cat "$root/ops/target/classpath")" "$@"
 }
 
 run_java() { # what, arguments of the command line
