@@ -45,7 +45,7 @@ public final class SerialLogTimes {
         return file;
     }
 
-    /** Records that output from {@code offset} on is written at {@code atMs}. Opens the file anew: a migration replaces it. */
+    /** Records that output from {@code offset} on is written at {@code atMs}. Reopens the file each time, because a migration replaces it. */
     void mark(long atMs, long offset) throws IOException {
         long end;
         try (FileChannel out = FileChannel.open(file, CREATE, WRITE)) {

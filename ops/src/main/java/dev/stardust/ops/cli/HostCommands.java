@@ -51,7 +51,7 @@ final class HostCommands {
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Removes a host that is gone for good.")
+    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Remove a permanently lost host.")
     static final class Remove extends AskCommand<Nodes.Removed> {
         @Parameters(paramLabel = "HOST")
         private String host;

@@ -34,7 +34,7 @@ public final class Nodes {
     public static final Operation<Void, Removed> REMOVE = Operation.delete(
                     "/nodes/{host}",
                     Removed.class,
-                    "Removes a host that is gone for good; with ?force=true its VMs and volumes too.")
+                    "Remove a permanently lost host. With ?force=true, also remove its VMs and volumes.")
             .withFlag("force");
     public static final Operation<Void, Named> LEAVE = Operation.post(
                     "/cluster/leave",

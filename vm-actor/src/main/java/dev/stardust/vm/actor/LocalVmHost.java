@@ -167,13 +167,13 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     @Override
-    public CompletionStage<VmRecord> begin(VmRecord record, boolean anew) {
-        return care.learn(record, anew)
+    public CompletionStage<VmRecord> begin(VmRecord record, boolean fresh) {
+        return care.learn(record, fresh)
                 .thenCompose(known -> care.newerSpec(record))
                 .thenCompose(newer -> get(() -> {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
                     VmDisks.discardDetached(records, next.spec(), folder(next.name()));
-                    VmRecord begun = boots.begin(anew ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
+                    VmRecord begun = boots.begin(fresh ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
                     return begun;
                 }));

@@ -28,9 +28,9 @@ public interface VmHost {
     /**
      * The VM as it is to start: what others like it have done before need not be done again.
      *
-     * @param anew whether nothing was ever written to its disks
+     * @param fresh whether nothing was ever written to its disks
      */
-    default CompletionStage<VmRecord> begin(VmRecord record, boolean anew) {
+    default CompletionStage<VmRecord> begin(VmRecord record, boolean fresh) {
         return CompletableFuture.completedFuture(record);
     }
 
