@@ -76,15 +76,26 @@ public final class EventLog implements AutoCloseable {
         add(kind, name, text, "");
     }
 
-    /** Notes one. */
-    public synchronized void add(String kind, String name, String text, String by) {
+    /** Records an event of a VM; {@code vmId} is null if the VM has no id. */
+    public void addForVm(String vm, String vmId, String text) {
+        add("vm", vm, text, "", vmId);
+    }
+
+    /** Records an event that {@code by} caused. */
+    public void add(String kind, String name, String text, String by) {
+        add(kind, name, text, by, null);
+    }
+
+    /** Records an event that {@code by} caused, about the VM with {@code vmId} unless that is null. */
+    public synchronized void add(String kind, String name, String text, String by, String vmId) {
         Happening event = new Happening(
                 last() + 1,
                 clockMs.getAsLong(),
                 kind,
                 cut(name, LONGEST_NAME),
                 cut(text, LONGEST_TEXT),
-                cut(by, LONGEST_NAME));
+                cut(by, LONGEST_NAME),
+                vmId);
         keep(event);
         if (!writer.isShutdown()) {
             writer.execute(() -> write(event));

@@ -1,5 +1,7 @@
 package dev.stardust.cluster.event;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+
 /**
  * An event.
  *
@@ -7,5 +9,18 @@ package dev.stardust.cluster.event;
  * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
  * @param name of what it happened to, or empty
  * @param by who asked for it, or empty
+ * @param vmId the id of the VM that the event is about, or null
  */
-public record Happening(long number, long atMs, String kind, String name, String text, String by) {}
+public record Happening(
+        long number,
+        long atMs,
+        String kind,
+        String name,
+        String text,
+        String by,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String vmId) {
+    /** An event without a VM id. */
+    public Happening(long number, long atMs, String kind, String name, String text, String by) {
+        this(number, atMs, kind, name, text, by, null);
+    }
+}

@@ -97,12 +97,13 @@ final class EventsCommand implements Callable<Integer> {
         }
     }
 
-    private static String line(Event event) {
+    static String line(Event event) {
         // A request names what it is about; an older node tells its route.
         boolean named = event.text().contains("/" + event.name())
                 || (event.kind().equals("request") && event.text().contains(" " + event.name()));
         String name = event.name().isEmpty() || named ? "" : event.name() + " ";
         return Instant.parse(event.time()).truncatedTo(ChronoUnit.SECONDS) + "  " + event.host() + "  " + event.kind()
-                + " " + name + event.text() + (event.by().isEmpty() ? "" : ", by " + event.by());
+                + " " + name + event.text() + (event.by().isEmpty() ? "" : ", by " + event.by())
+                + (event.earlierVm() == null ? "" : " (earlier VM)");
     }
 }

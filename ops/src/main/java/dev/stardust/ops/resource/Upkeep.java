@@ -53,8 +53,23 @@ public final class Upkeep {
      * @param time as of ISO 8601, by the clock of its host
      * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
      * @param by who asked: the user that the client names, and its address; or empty
+     * @param vmId the id of the VM that the event is about; missing if unknown
+     * @param earlierVm true if the event is about a removed VM whose name another VM has now; else missing
      */
-    public record Event(String time, String host, String kind, String name, String text, String by) {}
+    public record Event(
+            String time,
+            String host,
+            String kind,
+            String name,
+            String text,
+            String by,
+            String vmId,
+            Boolean earlierVm) {
+        /** An event without a VM id. */
+        public Event(String time, String host, String kind, String name, String text, String by) {
+            this(time, host, kind, name, text, by, null, null);
+        }
+    }
 
     /**
      * Of a VM, in words.

@@ -11,8 +11,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -82,17 +84,51 @@ final class EventRoutes {
                                         event.kind(),
                                         event.name(),
                                         event.text(),
-                                        event.by())));
+                                        event.by(),
+                                        event.vmId(),
+                                        null)));
                     }
                     events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
                     return new Upkeep.Events(
-                            events,
+                            markEarlierVms(events, member.catalog().now()),
                             known.entrySet().stream()
                                     .map(at -> at.getKey() + ":" + at.getValue())
                                     .collect(Collectors.joining(",")),
                             more,
                             silent);
                 });
+    }
+
+    /**
+     * Marks the events of removed VMs whose names are in use again. A request without an id, such as the request that
+     * creates a VM, belongs to the same VM as the next event with that name.
+     */
+    static List<Upkeep.Event> markEarlierVms(List<Upkeep.Event> oldestFirst, Picture picture) {
+        List<Upkeep.Event> marked = new ArrayList<>(oldestFirst);
+        Map<String, Boolean> earlier = new HashMap<>();
+        for (int i = marked.size() - 1; i >= 0; i--) {
+            Upkeep.Event event = marked.get(i);
+            String name = event.name();
+            if (event.kind().equals("vm") || event.vmId() != null) {
+                earlier.put(name, picture.vms().containsKey(name) && !Objects.equals(event.vmId(), picture.idOf(name)));
+            } else if (!event.kind().equals("request") || !RequestWords.isAboutVm(event.text(), name)) {
+                continue;
+            }
+            if (earlier.getOrDefault(name, false)) {
+                marked.set(
+                        i,
+                        new Upkeep.Event(
+                                event.time(),
+                                event.host(),
+                                event.kind(),
+                                name,
+                                event.text(),
+                                event.by(),
+                                event.vmId(),
+                                true));
+            }
+        }
+        return marked;
     }
 
     private static Map<String, Long> read(String cursor) {

@@ -123,9 +123,9 @@ final class MigrationRoutes {
                     .thenApply(done -> {
                         member.keepers()
                                 .events()
-                                .add(
-                                        "vm",
+                                .addForVm(
                                         vm,
+                                        picture.idOf(vm),
                                         "has moved from " + picture.hostName(place.host()) + " to " + done.to()
                                                 + (done.pausedUs() == 0
                                                         ? ""

@@ -86,4 +86,9 @@ final class RequestWords {
         String words = WORDS.getOrDefault(operation, operation.method() + " " + operation.path());
         return words.replace(" %s", name.isEmpty() ? "" : " " + name);
     }
+
+    /** Whether {@code name} is a VM in a request's text, and not an image, volume or host with the same name. */
+    static boolean isAboutVm(String text, String name) {
+        return !name.isEmpty() && text.split(" failed: ", 2)[0].contains(" VM " + name);
+    }
 }

@@ -87,8 +87,7 @@ final class Witness implements Routes.Around {
 
     private <Q, A> CompletionStage<A> witnessed(
             Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
-        Supplier<CompletionStage<A>> noted =
-                !isNoted(operation) ? work : () -> noted(member.keepers().events(), operation, call, work);
+        Supplier<CompletionStage<A>> noted = !isNoted(operation) ? work : () -> noted(member, operation, call, work);
         if (UNHELD.matcher(operation.path()).matches()) {
             return noted.get();
         }
@@ -139,7 +138,7 @@ final class Witness implements Routes.Around {
 
     /** Neither bodies nor queries: they may hold secrets. */
     private static <Q, A> CompletionStage<A> noted(
-            EventLog events, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+            Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         Matcher first = BRACES.matcher(operation.path());
         String name = first.find() && !call.all(first.group(1)).isEmpty()
                 ? call.word(first.group(1))
@@ -148,10 +147,13 @@ final class Witness implements Routes.Around {
                         : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
         String asked = RequestWords.of(operation, name);
         String by = asker(call);
-        events.add("request", name, asked, by);
+        String vmId =
+                RequestWords.isAboutVm(asked, name) ? member.catalog().now().idOf(name) : null;
+        EventLog events = member.keepers().events();
+        events.add("request", name, asked, by, vmId);
         return work.get().whenComplete((done, failure) -> {
             if (failure != null) {
-                events.add("request", name, asked + " failed: " + Causes.text(failure), by);
+                events.add("request", name, asked + " failed: " + Causes.text(failure), by, vmId);
             }
         });
     }

@@ -27,8 +27,10 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
         // It waits for no deployment: what that does on a dead host is in vain.
         return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
             change.answer()
-                    .forEach(step -> events.add(
-                            "vm", step.vm(), "given to " + picture.hostName(step.to()) + ": " + step.words()));
+                    .forEach(step -> events.addForVm(
+                            step.vm(),
+                            picture.idOf(step.vm()),
+                            "given to " + picture.hostName(step.to()) + ": " + step.words()));
             return CompletableFuture.completedStage(null);
         });
     }

@@ -337,9 +337,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
         ActorRef<Command> self = getContext().getSelf();
         if (m.wish() instanceof Move move && move.why() != null) {
-            events.add(
-                    "vm",
+            events.addForVm(
                     move.attempt().vm(),
+                    catalog.now().idOf(move.attempt().vm()),
                     "moves to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
         }
         busy.put(m.id(), m.plan().vms());

@@ -33,7 +33,8 @@ final class BootPlan {
                     if (next == null) {
                         return CompletableFuture.completedStage(Optional.<ResolvedSpec>empty());
                     }
-                    events.add("vm", vm.name(), "boots the current revision of deployment " + next.deployment());
+                    events.addForVm(
+                            vm.name(), vm.spec().id(), "boots the current revision of deployment " + next.deployment());
                     // If the write fails, the VM boots all the same, and shows as out of date until the next deploy.
                     return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
                             .handle((done, failure) -> Optional.of(next.spec().booting()));

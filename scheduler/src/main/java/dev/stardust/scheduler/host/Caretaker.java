@@ -131,7 +131,7 @@ public final class Caretaker implements AutoCloseable {
             if (suspects.containsKey(view.name()) && suspects.get(view.name()).equals(before.get(view.name()))) {
                 once(view.name(), () -> catalog.current()
                         .thenCompose(now -> GuardPlan.isStray(now, host, view)
-                                ? evict(now, view.name())
+                                ? evict(now, view.name(), view.id())
                                 : CompletableFuture.completedStage(null)));
             }
         }
@@ -146,15 +146,15 @@ public final class Caretaker implements AutoCloseable {
     }
 
     /** What one wrote that was started elsewhere is kept first. */
-    private CompletionStage<Void> evict(Picture picture, String vm) {
+    private CompletionStage<Void> evict(Picture picture, String vm, String id) {
         CompletionStage<List<VolumeMount>> kept = !leftBehind(picture).contains(vm)
                 ? CompletableFuture.completedStage(List.of())
                 : act(vm, HostActor.Verb.STOP)
                         .thenCompose(stopped -> catalog.holding(
                                 () -> new SnapshotDesk(catalog, hosts).keepLeftBehind(picture, host, vm)))
                         .thenApply(snapshot -> {
-                            snapshot.ifPresent(made -> events.add(
-                                    "vm", vm, "what it left on this host is kept as snapshot " + made.getKey()));
+                            snapshot.ifPresent(made -> events.addForVm(
+                                    vm, id, "what it left on this host is kept as snapshot " + made.getKey()));
                             return snapshot.map(made ->
                                             made.getValue().spec().extras().volumes())
                                     .orElse(List.of());
@@ -168,7 +168,7 @@ public final class Caretaker implements AutoCloseable {
                     gone = gone.thenCompose(done -> delete(vm, volume, TRIES));
                 }
             }
-            return gone.thenRun(() -> events.add("vm", vm, "removed from this host, whose it is no more"));
+            return gone.thenRun(() -> events.addForVm(vm, id, "removed from this host, whose it is no more"));
         });
     }
 

@@ -99,6 +99,6 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     public void changed(VmView vm) {
         // It may have moved, or have been on its way here.
         String state = vm.state().equals(VmState.GONE.label()) ? "gone from this host" : vm.state();
-        events.add("vm", vm.name(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
+        events.addForVm(vm.name(), vm.id(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
     }
 }

@@ -575,7 +575,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                                 GuestView.NONE,
                                 record.exitCode(),
                                 record.stoppedIn() == null,
-                                record.restarts()),
+                                record.restarts(),
+                                record.spec().id()),
                         record));
     }
 }

@@ -43,7 +43,7 @@ final class VmRevival {
         return revived;
     }
 
-    /** The VM after a request to stop it. A VM that had already stopped for good keeps the cause of that. */
+    /** The VM after a stop request. A stopped VM that is not due to restart keeps its original stop cause. */
     VmRecord stopped(VmRecord vm, StopCause cause) {
         boolean wasDown = vm.state().rests() && delayMs(vm).isEmpty();
         boolean replaces = cause.outlasts(vm.stopCause()) && (!wasDown || cause.kind() == StopCause.Kind.UNWANTED);
@@ -131,6 +131,7 @@ final class VmRevival {
                 record.exitCode(),
                 record.stoppedIn() == null
                         && (!state.rests() || reboots(record) || delayMs(record).isPresent()),
-                record.restarts());
+                record.restarts(),
+                record.spec().id());
     }
 }

@@ -14,6 +14,7 @@ import java.util.Arrays;
  * @param exitCode what the command returned that it was there for, null while that is not known
  * @param toRun whether it runs, or will by itself, and nobody has asked for its end
  * @param restarts how often in a row it was started by its rules
+ * @param id the VM's id; null if it has none, or an older node reports it
  */
 public record VmView(
         String name,
@@ -27,11 +28,42 @@ public record VmView(
         GuestView guest,
         Integer exitCode,
         boolean toRun,
-        int restarts) {
+        int restarts,
+        String id) {
     public VmView {
         // What an older version tells.
         guest = guest == null ? GuestView.NONE : guest;
         hypervisor = hypervisor == null ? "" : hypervisor;
+    }
+
+    /** A view without an id. */
+    public VmView(
+            String name,
+            String state,
+            String reason,
+            long epoch,
+            long sinceMs,
+            String worker,
+            long workerPid,
+            String hypervisor,
+            GuestView guest,
+            Integer exitCode,
+            boolean toRun,
+            int restarts) {
+        this(
+                name,
+                state,
+                reason,
+                epoch,
+                sinceMs,
+                worker,
+                workerPid,
+                hypervisor,
+                guest,
+                exitCode,
+                toRun,
+                restarts,
+                null);
     }
 
     /** As an older version tells it. */
@@ -56,6 +88,18 @@ public record VmView(
 
     VmView with(GuestView known) {
         return new VmView(
-                name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, known, exitCode, toRun, restarts);
+                name,
+                state,
+                reason,
+                epoch,
+                sinceMs,
+                worker,
+                workerPid,
+                hypervisor,
+                known,
+                exitCode,
+                toRun,
+                restarts,
+                id);
     }
 }

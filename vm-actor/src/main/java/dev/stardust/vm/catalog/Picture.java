@@ -339,6 +339,11 @@ public final class Picture {
                 .toList();
     }
 
+    /** Returns the id of a VM; null if there is no such VM or it has no id. */
+    public String idOf(String vm) {
+        return find(Kind.VMS, vm).map(entry -> entry.spec().id()).orElse(null);
+    }
+
     /** Fails with REFUSED unless a VM can migrate, with its volumes. */
     public void requireMovable(String vm) {
         ResolvedSpec spec = vms().get(vm).spec();
