@@ -3,6 +3,7 @@ package dev.stardust.ops.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -23,7 +24,14 @@ abstract class AskCommand<A> implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
+    private NameLoop loop;
+
     abstract A ask(ApiClient client);
+
+    /** Applies an action to each name, reports the failures, and returns the other results. */
+    final <T> List<T> forEachName(List<String> names, NameLoop.Action<T> action) {
+        return loop.collect(names, action);
+    }
 
     /** The answer if it takes no node; else null. */
     A askHere() throws IOException {
@@ -35,8 +43,12 @@ abstract class AskCommand<A> implements Callable<Integer> {
 
     @Override
     public final Integer call() throws IOException {
+        loop = new NameLoop(spec);
         A here = askHere();
         A answer = here != null ? here : ask(node.client());
+        if (loop.allFailed()) {
+            return loop.exitCode();
+        }
         PrintWriter out = spec.commandLine().getOut();
         output.print(out, answer, table -> {
             JsonNode items = output.quiet() ? ApiClient.JSON.valueToTree(answer) : null;
@@ -46,6 +58,6 @@ abstract class AskCommand<A> implements Callable<Integer> {
                 show(table, answer);
             }
         });
-        return 0;
+        return loop.exitCode();
     }
 }

@@ -96,19 +96,15 @@ final class ImageCommand {
         public Integer call() throws IOException {
             if (store.isGiven()) {
                 try (LocalStore local = store.open()) {
-                    for (String name : names) {
+                    return NameLoop.print(spec, names, name -> {
                         local.remove(name);
-                    }
+                        return name;
+                    });
                 }
-                return 0;
             }
-            for (String name : names) {
-                spec.commandLine()
-                        .getOut()
-                        .println(node.client().ask(Images.REMOVE, null, name).name());
-            }
-            spec.commandLine().getOut().flush();
-            return 0;
+            ApiClient client = node.client();
+            return NameLoop.print(
+                    spec, names, name -> client.ask(Images.REMOVE, null, name).name());
         }
     }
 }

@@ -161,9 +161,7 @@ final class ImageNameCommands {
             List<String> names = unused.valueStream()
                     .map(image -> image.path("name").asText())
                     .toList();
-            place.remove(node::client, names, name -> out.println("removed " + name));
-            out.flush();
-            return 0;
+            return place.remove(spec, node::client, names);
         }
     }
 }

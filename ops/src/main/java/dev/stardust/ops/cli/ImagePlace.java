@@ -9,8 +9,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
 /** The images of the cluster, or those of a store that is named: {@code $STARDUST_STORE} alone leaves these commands to the cluster. */
@@ -53,21 +53,22 @@ final class ImagePlace {
         }
     }
 
-    /** Removes images that were unused, and tells of each. */
-    void remove(Supplier<ApiClient> node, List<String> names, Consumer<String> removed) throws IOException {
+    /** Removes images that were unused, reports each, and returns the exit code. */
+    int remove(CommandSpec command, Supplier<ApiClient> node, List<String> names) throws IOException {
         if (!isStore()) {
-            for (String name : names) {
-                removed.accept(node.get()
-                        .askWith("unused=true", Images.REMOVE, null, name)
-                        .name());
-            }
-            return;
+            ApiClient client = node.get();
+            return NameLoop.print(
+                    command,
+                    names,
+                    name -> "removed "
+                            + client.askWith("unused=true", Images.REMOVE, null, name)
+                                    .name());
         }
         try (LocalStore local = StoreOption.openExisting(store)) {
-            for (String name : names) {
+            return NameLoop.print(command, names, name -> {
                 local.remove(name);
-                removed.accept(name);
-            }
+                return "removed " + name;
+            });
         }
     }
 }

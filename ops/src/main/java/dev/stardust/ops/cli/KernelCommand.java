@@ -147,12 +147,10 @@ final class KernelCommand {
         @Override
         public Integer call() {
             ApiClient client = node.client();
-            for (String name : names) {
+            return NameLoop.print(spec, names, name -> {
                 client.tree(Images.REMOVE_KERNEL, null, force ? "force=true" : "", name);
-                spec.commandLine().getOut().println(name);
-            }
-            spec.commandLine().getOut().flush();
-            return 0;
+                return name;
+            });
         }
     }
 }

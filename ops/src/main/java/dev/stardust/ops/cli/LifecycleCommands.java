@@ -35,12 +35,10 @@ final class LifecycleCommands {
         @Override
         public Integer call() {
             ApiClient client = node.client();
-            for (String vm : vms) {
+            return NameLoop.print(spec, vms, vm -> {
                 apply(client, vm);
-                spec.commandLine().getOut().println(vm);
-            }
-            spec.commandLine().getOut().flush();
-            return 0;
+                return vm;
+            });
         }
     }
 
@@ -144,7 +142,12 @@ final class LifecycleCommands {
         @Override
         void apply(ApiClient client, String vm) {
             stop(client, vm, client.tree(Vms.GET, null, "", vm));
-            client.ask(Vms.START, null, vm);
+            try {
+                client.ask(Vms.START, null, vm);
+            } catch (CliException e) {
+                throw new CliException(
+                        e.exitCode(), "VM " + vm + " was stopped, but its start failed: " + e.getMessage());
+            }
         }
     }
 

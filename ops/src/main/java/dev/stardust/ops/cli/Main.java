@@ -102,22 +102,7 @@ public final class Main {
             line.setErr(new PrintWriter(context.err(), true, Charset.defaultCharset()));
             line.setColorScheme(CommandLine.Help.defaultColorScheme(CommandLine.Help.Ansi.OFF));
         }
-        line.setExecutionExceptionHandler((failure, command, parsed) -> {
-            if (failure instanceof CliException e) {
-                command.getErr().println("stardust: " + e.getMessage());
-                command.getErr().flush();
-                return e.exitCode();
-            }
-            if (failure instanceof IOException e) {
-                boolean full = String.valueOf(e.getMessage()).contains("No space left on device");
-                command.getErr()
-                        .println("stardust: " + e.getMessage() + (full ? ": free some space there and try again" : ""));
-                command.getErr().flush();
-                return exitCodeOf(e);
-            }
-            failure.printStackTrace(command.getErr());
-            return CliException.INTERNAL;
-        });
+        line.setExecutionExceptionHandler((failure, command, parsed) -> report(failure, "", command.getErr()));
         line.setParameterExceptionHandler((failure, parsed) -> {
             CommandLine command = failure.getCommandLine();
             command.getErr().println("stardust: " + failure.getMessage());
@@ -127,6 +112,24 @@ public final class Main {
             return WITH_CODES_OF_GUESTS.contains(command.getCommandName()) ? InGuest.OWN_FAILURE : CliException.USAGE;
         });
         return line;
+    }
+
+    /** Prints a failure, with {@code prefix} before its message, and returns its exit code. */
+    static int report(Exception failure, String prefix, PrintWriter err) {
+        int code = CliException.INTERNAL;
+        if (failure instanceof CliException e) {
+            err.println("stardust: " + prefix + e.getMessage());
+            code = e.exitCode();
+        } else if (failure instanceof IOException e) {
+            boolean full = String.valueOf(e.getMessage()).contains("No space left on device");
+            err.println("stardust: " + prefix + e.getMessage() + (full ? ": free some space there and try again" : ""));
+            code = exitCodeOf(e);
+        } else {
+            err.print(prefix);
+            failure.printStackTrace(err);
+        }
+        err.flush();
+        return code;
     }
 
     private static int exitCodeOf(IOException e) {

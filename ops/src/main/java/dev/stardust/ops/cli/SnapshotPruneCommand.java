@@ -100,8 +100,9 @@ final class SnapshotPruneCommand extends AskCommand<Named[]> {
         PrintWriter err = spec.commandLine().getErr();
         selection.skipped().forEach((name, why) -> err.println("keeping " + name + ": " + why));
         err.flush();
-        return selection.removed().stream()
-                .map(name -> dryRun ? new Named(name) : SnapshotCommand.remove(client, name, force))
+        return forEachName(
+                        selection.removed(),
+                        name -> dryRun ? new Named(name) : SnapshotCommand.remove(client, name, force))
                 .toArray(Named[]::new);
     }
 

@@ -3,6 +3,7 @@ package dev.stardust.ops.cli;
 import dev.stardust.chunk.offline.LocalStore;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -16,7 +17,14 @@ abstract class StoreAction implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
+    private int exitCode;
+
     abstract void act(LocalStore local) throws IOException;
+
+    /** Applies an action to each name, and prints each result or failure. */
+    final void forEachName(List<String> names, NameLoop.Action<String> action) {
+        exitCode = NameLoop.print(spec, names, action);
+    }
 
     /** Does it where no store is named, if it can be done so. */
     boolean didWithoutStore() throws IOException {
@@ -36,6 +44,6 @@ abstract class StoreAction implements Callable<Integer> {
             }
         }
         out().flush();
-        return 0;
+        return exitCode;
     }
 }

@@ -59,9 +59,10 @@ final class VolumeCommand {
         @Override
         void act(LocalStore local) throws IOException {
             requireCluster(host != null, "--host");
-            for (String copy : to) {
+            forEachName(to, copy -> {
                 local.volumes().clone(name, copy);
-            }
+                return copy;
+            });
         }
 
         @Override
@@ -161,9 +162,9 @@ final class VolumeCommand {
         @Override
         void act(LocalStore local) throws IOException {
             LocalVolumes volumes = local.volumes();
-            for (String name : names == null ? volumes.names() : names) {
-                out().printf("%s: %s moved%n", name, Units.bytes(volumes.deduplicate(name)));
-            }
+            forEachName(
+                    names == null ? volumes.names() : names,
+                    name -> name + ": " + Units.bytes(volumes.deduplicate(name)) + " moved");
         }
     }
 

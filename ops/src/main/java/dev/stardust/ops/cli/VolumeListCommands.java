@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.VolumeInfo;
+import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -203,18 +204,15 @@ final class VolumeListCommands {
 
         @Override
         JsonNode here(LocalStore local) throws IOException {
-            ArrayNode all = ApiClient.JSON.createArrayNode();
-            for (String name : names) {
-                all.add(ApiClient.JSON.<JsonNode>valueToTree(local.volumes().info(name)));
-            }
-            return all;
+            return ApiClient.JSON.valueToTree(
+                    forEachName(names, name -> local.volumes().info(name)));
         }
 
         @Override
         JsonNode ask(ApiClient client) {
-            ArrayNode all = ApiClient.JSON.createArrayNode();
-            names.forEach(name -> all.add(client.tree(Volumes.GET, null, "", name)));
-            return all;
+            return ApiClient.JSON
+                    .createArrayNode()
+                    .addAll(forEachName(names, name -> client.tree(Volumes.GET, null, "", name)));
         }
 
         @Override
@@ -237,22 +235,18 @@ final class VolumeListCommands {
 
         @Override
         JsonNode here(LocalStore local) throws IOException {
-            for (String name : names) {
+            return ApiClient.JSON.valueToTree(forEachName(names, name -> {
                 local.volumes().remove(name);
-            }
-            return removed();
+                return new Named(name);
+            }));
         }
 
         @Override
         JsonNode ask(ApiClient client) {
-            names.forEach(name -> client.ask(Volumes.REMOVE, null, name));
-            return removed();
-        }
-
-        private JsonNode removed() {
-            ArrayNode all = ApiClient.JSON.createArrayNode();
-            names.forEach(name -> all.addObject().put("name", name));
-            return all;
+            return ApiClient.JSON.valueToTree(forEachName(names, name -> {
+                client.ask(Volumes.REMOVE, null, name);
+                return new Named(name);
+            }));
         }
 
         @Override

@@ -33,13 +33,9 @@ final class WaitCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() {
         ApiClient client = node.client();
-        for (String vm : vms) {
-            spec.commandLine().getOut().println(codeOf(client, vm));
-            spec.commandLine().getOut().flush();
-        }
-        return 0;
+        return NameLoop.print(spec, vms, vm -> codeOf(client, vm));
     }
 
     private static int codeOf(ApiClient client, String vm) throws IOException {

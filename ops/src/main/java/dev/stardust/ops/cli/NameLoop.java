@@ -1,0 +1,61 @@
+package dev.stardust.ops.cli;
+
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Model.CommandSpec;
+
+/** Applies a command to several names as Docker does: every name is tried, and every failure is reported. */
+final class NameLoop {
+    /** The work for one name. */
+    @FunctionalInterface
+    interface Action<T> {
+        T apply(String name) throws IOException;
+    }
+
+    private final CommandSpec command;
+    private int exitCode;
+    private boolean anySucceeded;
+
+    NameLoop(CommandSpec command) {
+        this.command = command;
+    }
+
+    /** Prints each result as a line as soon as it is known, and returns the exit code. */
+    static int print(CommandSpec command, List<String> names, Action<?> action) {
+        NameLoop loop = new NameLoop(command);
+        PrintWriter out = command.commandLine().getOut();
+        loop.collect(names, name -> {
+            out.println(action.apply(name));
+            out.flush();
+            return name;
+        });
+        return loop.exitCode();
+    }
+
+    /** Returns the results of the names that succeeded. */
+    <T> List<T> collect(List<String> names, Action<T> action) {
+        List<T> results = new ArrayList<>();
+        for (String name : names) {
+            try {
+                results.add(action.apply(name));
+                anySucceeded = true;
+            } catch (IOException | RuntimeException e) {
+                String prefix = names.size() > 1 ? Printable.of(name) + ": " : "";
+                int code = Main.report(e, prefix, command.commandLine().getErr());
+                exitCode = exitCode == 0 ? code : exitCode;
+            }
+        }
+        return results;
+    }
+
+    /** The exit code of the first failure, or 0. */
+    int exitCode() {
+        return exitCode;
+    }
+
+    boolean allFailed() {
+        return exitCode != 0 && !anySucceeded;
+    }
+}
