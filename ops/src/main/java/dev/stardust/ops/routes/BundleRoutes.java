@@ -267,7 +267,7 @@ final class BundleRoutes {
                 })
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
-                    return node.get().catalog().change("naming snapshot " + name, picture -> {
+                    return node.get().snapshots().register("naming snapshot " + name, picture -> {
                         SnapshotDesk.requireNew(picture, name);
                         return new Change<>(
                                 List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),

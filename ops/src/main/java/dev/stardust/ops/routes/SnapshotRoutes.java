@@ -220,9 +220,10 @@ final class SnapshotRoutes {
     }
 
     private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
-        return keepPresent(vm, "how it was made", request.forget(), VmEntry::asMade)
-                .thenCompose(
-                        kept -> makeAnew(vm, VmEntry::asMade, job).thenApply(done -> new Restored(vm, null, kept)));
+        // A failover from one of the earlier snapshots would undo the reset.
+        UnaryOperator<VmEntry> reset = entry -> entry.asMade().at(null);
+        return keepPresent(vm, "how it was made", request.forget(), reset)
+                .thenCompose(kept -> makeAnew(vm, reset, job).thenApply(done -> new Restored(vm, null, kept)));
     }
 
     /**

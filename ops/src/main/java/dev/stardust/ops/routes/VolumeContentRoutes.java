@@ -203,11 +203,25 @@ final class VolumeContentRoutes {
                 List<Volume> made = new ArrayList<>();
                 CompletionStage<?> all = CompletableFuture.completedStage(null);
                 for (String name : names) {
-                    all = all.thenCompose(before -> make(picture, name, copy)).thenAccept(made::add);
+                    all = all.thenCompose(before -> make(picture, name, copy).exceptionally(failure -> {
+                                throw reportingCreated(failure, names.subList(0, made.size()));
+                            }))
+                            .thenAccept(made::add);
                 }
                 return all.thenApply(done -> made.toArray(Volume[]::new));
             });
         });
+    }
+
+    /** Adds to the failure of one clone which clones were created before it. */
+    static ClusterException reportingCreated(Throwable failure, List<String> created) {
+        Throwable cause = Causes.of(failure);
+
+        return new ClusterException(
+                cause instanceof ClusterException known ? known.code() : ErrorCode.INTERNAL,
+                Causes.text(cause)
+                        + (created.isEmpty() ? "" : "; these clones were created: " + String.join(", ", created)),
+                cause);
     }
 
     /** Refuses what cannot be made, before any work is done for it. */
@@ -303,7 +317,8 @@ final class VolumeContentRoutes {
                             .thenApply(Moment::name);
             return before.thenCompose(snapshot -> ask(picture, Verb.REPLACE, name, volume, target.content())
                     .thenCompose(done -> grown(name, done, target.sizeMib()))
-                    .thenApply(now -> new Volumes.WentBack(name, snapshot, target.orphaned())));
+                    .thenCompose(now -> node.get().snapshots().volumeWasReset(name))
+                    .thenApply(done -> new Volumes.WentBack(name, snapshot, target.orphaned())));
         });
     }
 

@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -22,8 +23,11 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Volumes;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,6 +50,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class EmbeddedNodeTest {
     private static final int LIMIT_S = 240;
+    private static final String IDLE = "rate_mibs=0";
 
     @TempDir
     static Path folder;
@@ -159,6 +164,80 @@ class EmbeddedNodeTest {
         }
     }
 
+    @Test
+    @Order(2)
+    void theEventsOfARemovedVmAreMarkedOnceItsNameIsReused() throws Exception {
+        await(one.ask(Vms.RUN, vm("twin", IDLE)));
+        removeVm("twin");
+        await(two.ask(Vms.RUN, vm("twin", IDLE)));
+        LocalCluster.await(
+                "both have run", 1_000 * LIMIT_S, () -> twinEvents("running").size() == 2);
+        assertEquals(List.of(true, false), twinEvents("running"));
+        assertEquals(List.of(true, false), twinEvents("run VM twin"));
+        assertEquals(List.of(true), twinEvents("remove VM twin"));
+        removeVm("twin");
+    }
+
+    /** Whether each event with that text is marked as one of an earlier VM. */
+    private static List<Boolean> twinEvents(String text) {
+        return one.ask(Upkeep.EVENTS, null, "name", "twin").toCompletableFuture().join().events().stream()
+                .filter(event -> event.text().startsWith(text))
+                .map(event -> event.earlierVm() != null)
+                .toList();
+    }
+
+    @Test
+    @Order(2)
+    void aCloneDoesNotDescendFromALaterSnapshotWithTheNameOfItsSource() throws Exception {
+        await(one.ask(Vms.RUN, vm("source", IDLE)));
+        snapshot("source", "seed");
+        await(one.ask(Snapshots.CLONE, new Snapshots.Clone("seed", List.of("early", "late"), "one")));
+        assertEquals("seed", snapshot("early", "of-early").parent());
+
+        await(one.ask(Snapshots.REMOVE, null, "snapshot", "seed"));
+        snapshot("source", "seed");
+        assertNull(snapshot("late", "of-late").parent());
+        for (String vm : List.of("source", "early", "late")) {
+            removeVm(vm);
+        }
+    }
+
+    @Test
+    @Order(2)
+    void aVmDoesNotDescendFromStateThatWasDiscarded() throws Exception {
+        await(one.ask(Vms.RUN, vm("undone", IDLE)));
+        snapshot("undone", "first");
+
+        await(one.ask(Snapshots.RESTORE, new Snapshots.Restore("first", false), "vm", "undone"));
+        assertEquals("first", failoverSource("undone"));
+        await(one.ask(Snapshots.RESET, new Snapshots.Reset(false), "vm", "undone"));
+        assertNull(failoverSource("undone"));
+        assertNull(snapshot("undone", "after").parent());
+        assertEquals("after", failoverSource("undone"));
+
+        await(one.ask(Volumes.CREATE, new Volumes.Create("data", "16MiB", "one")));
+        await(one.ask(Vms.STOP, null, "vm", "undone"));
+        VmEntry vm = await(one.catalog().current()).vms().get("undone");
+        write(Kind.VMS.put(
+                "undone", vm.with(vm.spec().withVolumes(List.of(new VolumeMount("data", "/data", false, 16))))));
+        await(one.ask(Volumes.RESET, new Volumes.GoBack(null, true), "volume", "data"));
+        assertNull(failoverSource("undone"));
+        removeVm("undone");
+    }
+
+    /** The workers of these nodes have no fence, so the VMs cannot have a failover policy. */
+    private static String failoverSource(String vm) throws Exception {
+        return await(one.catalog().current()).vms().get(vm).at();
+    }
+
+    private static Snapshots.Snapshot snapshot(String vm, String name) throws Exception {
+        return await(one.ask(Snapshots.CREATE, new Snapshots.Create(name, null, false, null, null), "vm", vm));
+    }
+
+    private static void removeVm(String vm) throws Exception {
+        await(one.ask(Vms.REMOVE, null, "vm", vm, "force", "true"));
+    }
+
     /** Joins as far as a node gets before it writes its host entry. Returns the address that its API would have. */
     private static String interruptJoinAsVoter(String name) throws Exception {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", LocalCluster.freePortBase(1));
@@ -204,7 +283,8 @@ class EmbeddedNodeTest {
         String why = refusal(one.ask(Snapshots.RESET, new Snapshots.Reset(false), "vm", "busy"));
         write(Kind.BOOKINGS.delete("busy"));
         assertTrue(why.contains("is being moved"), why);
-        assertEquals(0, await(one.ask(Snapshots.LIST, null)).length);
+        assertTrue(Stream.of(await(one.ask(Snapshots.LIST, null)))
+                .noneMatch(snapshot -> snapshot.vm().equals("busy")));
     }
 
     @Test

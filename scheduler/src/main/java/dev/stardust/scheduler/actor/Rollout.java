@@ -245,6 +245,9 @@ final class Rollout {
         boolean restarts = step.change().kind() == VmChange.Kind.RESTART;
         if (restarts && (sent || booted)) {
             earlier = earlier.onDisksOf(there);
+            if (step.change().freshDisk()) {
+                earlier = earlier.at(null); // The rollback does not bring back the disks that the snapshot holds.
+            }
             if (there.revision() != null) {
                 earlier = earlier.running(VmRevision.of(earlier.boots(entry.previous()))
                         .changing(0, step.change().differences(), false));

@@ -110,7 +110,8 @@ final class VmSteps {
             return same(before, (restored ? target.restoredAs(before.spec()) : target).at(before.at()), place, older);
         }
         VmEntry next = restored ? target.restoredAs(SpecChange.reconfigured(grown, target.spec())) : target;
-        return changed(before, next.at(wanted.at()), place, List.copyOf(differences), false, older);
+        // The VM keeps its disks, so it does not descend from the snapshot that the file's base names by now.
+        return changed(before, next.at(null), place, List.copyOf(differences), false, older);
     }
 
     /** Returns the VM as the file describes it, on the disks that it was created with. */

@@ -97,13 +97,13 @@ public final class SnapshotDesk {
                 requireNew(picture, label.name());
             }
             if (!needsFlush(picture, vm, how)) {
-                return keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved, false));
+                return keep(picture, vm, how).thenCompose(saved -> enter(picture, vm, label, saved, false));
             }
             // The disks of a guest that hangs are still worth saving.
             return keep(picture, vm, new Keeping(true, true, how.level()))
                     .handle((flushed, failure) -> failure == null
-                            ? enter(vm, label, flushed, false)
-                            : keep(picture, vm, how).thenCompose(saved -> enter(vm, label, saved, true)))
+                            ? enter(picture, vm, label, flushed, false)
+                            : keep(picture, vm, how).thenCompose(saved -> enter(picture, vm, label, saved, true)))
                     .thenCompose(entered -> entered);
         }));
     }
@@ -151,7 +151,7 @@ public final class SnapshotDesk {
                         host,
                         "keeping what VM " + vm + " left",
                         told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
-                .thenCompose(saved -> catalog.change("naming what VM " + vm + " left", picture -> {
+                .thenCompose(saved -> register("naming what VM " + vm + " left", picture -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
@@ -216,22 +216,25 @@ public final class SnapshotDesk {
     }
 
     private CompletionStage<Map.Entry<String, SnapshotEntry>> enter(
-            String vm, Label label, BaseSaver.Saved saved, boolean unflushed) {
+            Picture asked, String vm, Label label, BaseSaver.Saved saved, boolean unflushed) {
         if (label.part() != null && saved.spec().state() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "VM " + vm + " does not run, or on a host with an older Stardust: leave --type "
                             + label.part().type() + " out");
         }
-        return catalog.change("naming a snapshot of VM " + vm, picture -> {
+        return register("naming a snapshot of VM " + vm, picture -> {
             String name = label.name() == null ? next(picture, vm) : label.name();
             requireNew(picture, name);
             VmEntry now = picture.find(Kind.VMS, vm)
                     .filter(entry -> entry.spec().isSameVm(saved.spec()))
                     .orElse(null);
-            String before = now == null || label.first() ? null : now.at();
+            // The snapshot may hold state that the VM has discarded meanwhile, so the VM must not fail over from it.
+            boolean replaced = now != null && SnapshotAncestry.wasReplaced(asked, picture, vm);
+            VmEntry source = replaced ? asked.vms().get(vm) : now;
+            String before = source == null || label.first() ? null : source.at();
             SnapshotEntry entry = new SnapshotEntry(
-                            now == null ? saved.spec() : SpecChange.namingImages(saved.spec(), now),
+                            source == null ? saved.spec() : SpecChange.namingImages(saved.spec(), source),
                             Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
                             label.message(),
                             before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
@@ -242,12 +245,12 @@ public final class SnapshotDesk {
                     .marked(SnapshotEntry.AUTOMATIC, label.automatic())
                     .marked(SnapshotEntry.UNFLUSHED, unflushed)
                     .ofRevision(
-                            now == null
+                            source == null
                                     ? null
-                                    : DeploymentStatus.of(picture, now.deployment())
-                                            .revisionOf(picture, now));
+                                    : DeploymentStatus.of(picture, source.deployment())
+                                            .revisionOf(picture, source));
             List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
-            if (now != null) {
+            if (now != null && !replaced) {
                 then.add(Kind.VMS.put(vm, now.at(name)));
             }
             return new Change<>(
@@ -258,6 +261,29 @@ public final class SnapshotDesk {
                     then,
                     Map.entry(name, entry));
         });
+    }
+
+    /**
+     * Commits a change that adds a snapshot. VMs that still refer to a removed snapshot are detached first, because the
+     * new snapshot may reuse its name. Internal: not part of the supported API.
+     */
+    public <T> CompletionStage<T> register(String what, Function<Picture, Change<T>> add) {
+        return catalog.<Optional<T>>change(what, picture -> {
+                    Change<T> added = add.apply(picture);
+                    List<String> orphans = SnapshotAncestry.orphans(picture);
+                    return orphans.isEmpty()
+                            ? new Change<>(added.when(), added.then(), Optional.of(added.answer()))
+                            : SnapshotAncestry.detach(picture, orphans, Optional.empty());
+                })
+                .thenCompose(
+                        done -> done.isPresent() ? CompletableFuture.completedStage(done.get()) : register(what, add));
+    }
+
+    /** Keeps a failover from restoring the content that a volume had before a reset. Internal: not part of the supported API. */
+    public CompletionStage<Void> volumeWasReset(String volume) {
+        return catalog.change(
+                "recording the reset of volume " + volume,
+                picture -> SnapshotAncestry.detach(picture, SnapshotAncestry.restoring(picture, volume), null));
     }
 
     /** The VM's name with a number above those that it has: an old one that was removed does not come to mean a new one. */

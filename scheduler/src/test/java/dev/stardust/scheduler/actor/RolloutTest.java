@@ -38,6 +38,7 @@ import org.junit.jupiter.api.Test;
 final class RolloutTest {
     private RegistryState state = RegistryState.EMPTY;
     private List<DiskResize> resizes = List.of();
+    private Set<String> freshDisks = Set.of();
 
     @BeforeEach
     void addHost() {
@@ -101,7 +102,7 @@ final class RolloutTest {
                 now(),
                 "d",
                 wanted,
-                new DeployOptions(true, Set.of(), false, file.update(), revision, null, counts.keySet(), resizes));
+                new DeployOptions(true, freshDisks, false, file.update(), revision, null, counts.keySet(), resizes));
     }
 
     private List<String> changes(String text) throws SpecException {
@@ -339,6 +340,31 @@ final class RolloutTest {
         assertEquals("content", vm("v-1").spec().disks().get(0).manifest());
         ResolvedSpec reset = vm("v-1").asMade().spec();
         assertEquals("128 image", reset.memoryMib() + " " + reset.disks().get(0).manifest());
+    }
+
+    @Test
+    void aFreshDiskDetachesAVmFromItsSnapshotAlsoAfterARollback() throws Exception {
+        complete(begin(file("update: {}", 1, 64)));
+        write(Kind.VMS.put("v-1", vm("v-1").at("s")));
+        freshDisks = Set.of("v-1");
+        Rollout rollout = begin(file("update: {}", 1, 64));
+        assertEquals("s", vm("v-1").at());
+        update(rollout, 0);
+        assertNull(vm("v-1").at());
+        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        assertNull(vm("v-1").at());
+    }
+
+    @Test
+    void aRestoredVmDoesNotTakeTheRevisionOfALaterSnapshotWithTheSameName() throws Exception {
+        complete(begin(file("", 1, 64)));
+        SnapshotEntry old = snapshot("memory").ofRevision(1);
+        complete(begin(file("", 1, 128)));
+        write(Kind.SNAPSHOTS.put("s", old));
+        restore(old);
+        assertEquals(List.of("1!"), revisions());
+        write(Kind.SNAPSHOTS.put("s", snapshot("later memory").ofRevision(2)));
+        assertEquals(List.of("null!"), revisions());
     }
 
     private void failOver(SnapshotEntry snapshot) {

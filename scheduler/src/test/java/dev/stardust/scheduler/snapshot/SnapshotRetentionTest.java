@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
@@ -109,6 +110,24 @@ final class SnapshotRetentionTest {
         assertRefused("restarts from it", () -> SnapshotRetention.remove(picture(), "web-3", false));
         Picture after = apply(SnapshotRetention.remove(picture(), "web-3", true).then());
         assertEquals(Optional.of("web-2"), FailoverPlan.snapshotOf(after, "web"));
+    }
+
+    @Test
+    void onlyAReplacedStateKeepsASnapshotInProgressFromBecomingTheFailoverSource() {
+        Picture before = picture();
+        VmEntry vm = before.vms().get("web");
+        assertTrue(replaces(before, vm.asMade().at(null)), "reset");
+        assertTrue(replaces(before, vm.at("web-2")), "restore");
+        assertTrue(replaces(before, vm.with(vm.spec().on(Hypervisor.QEMU))), "deploy");
+        assertFalse(replaces(before, vm.labelled(Map.of("a", "b"))), "a new label");
+        apply(List.of(scheduled(6, "present", "web-3")));
+        assertFalse(replaces(before, vm.at("web-6")), "another snapshot");
+        apply(List.of(Kind.SNAPSHOTS.delete("web-3")));
+        assertFalse(replaces(before, vm.at("web-2")), "the removal of its snapshot");
+    }
+
+    private boolean replaces(Picture before, VmEntry next) {
+        return SnapshotAncestry.wasReplaced(before, apply(List.of(Kind.VMS.put("web", next))), "web");
     }
 
     @Test

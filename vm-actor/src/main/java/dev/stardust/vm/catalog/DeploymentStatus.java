@@ -3,6 +3,7 @@ package dev.stardust.vm.catalog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -31,7 +32,9 @@ public record DeploymentStatus(int revision, RolloutEntry rollout) {
         // A restored VM runs the revision of the snapshot whose memory it has resumed.
         return Optional.ofNullable(vm.awaitsHost() ? null : vm.spec().base())
                 .flatMap(snapshot -> picture.find(Kind.SNAPSHOTS, snapshot))
-                .filter(snapshot -> snapshot.spec().isSameVm(vm.spec()))
+                // A later snapshot may have the same name.
+                .filter(snapshot -> snapshot.spec().isSameVm(vm.spec())
+                        && Objects.equals(snapshot.spec().state(), vm.spec().state()))
                 .map(SnapshotEntry::revision)
                 .orElse(null);
     }

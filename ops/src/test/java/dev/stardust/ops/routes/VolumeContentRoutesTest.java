@@ -1,0 +1,22 @@
+package dev.stardust.ops.routes;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import org.junit.jupiter.api.Test;
+
+final class VolumeContentRoutesTest {
+    @Test
+    void aFailedCloneKeepsItsCodeAndNamesTheClonesThatWereCreated() {
+        Throwable full = new CompletionException(new ClusterException(ErrorCode.REFUSED, "the host is full"));
+        ClusterException reported = VolumeContentRoutes.reportingCreated(full, List.of("a", "b"));
+        assertEquals(ErrorCode.REFUSED, reported.code());
+        assertEquals("the host is full; these clones were created: a, b", reported.getMessage());
+        assertEquals(
+                "the host is full",
+                VolumeContentRoutes.reportingCreated(full, List.of()).getMessage());
+    }
+}
