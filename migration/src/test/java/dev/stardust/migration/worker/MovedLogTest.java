@@ -37,6 +37,10 @@ class MovedLogTest {
         assertEquals("0002", HexFormat.of().formatHex(other));
         assertEquals(1, StreamKind.putHeader(new UnsafeBuffer(other), 1, StreamKind.PAGES, 7));
         assertEquals("0000", HexFormat.of().formatHex(other));
+        assertEquals(9, StreamKind.putHeader(new UnsafeBuffer(log), 0, StreamKind.LOG_TIMES, 0x0102030405060708L));
+        assertEquals("050807060504030201", HexFormat.of().formatHex(log));
+        assertEquals(1, StreamKind.putHeader(new UnsafeBuffer(other), 1, StreamKind.LOG_TIMES_RESET, 7));
+        assertEquals("0006", HexFormat.of().formatHex(other));
     }
 
     @Property(tries = 100, seed = "1")

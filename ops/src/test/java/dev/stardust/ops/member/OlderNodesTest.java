@@ -80,6 +80,36 @@ class OlderNodesTest {
     }
 
     @Test
+    void registryValuesOfLevel3KeepAllTheirFields() throws IOException {
+        Map<String, String> golden = recorded("registry-level-3.txt");
+        List<Op> entries = new ArrayList<>();
+        golden.forEach((key, value) -> entries.add(new Op.Put(key, value)));
+        Picture picture = Picture.of(RegistryState.EMPTY
+                .apply(1, 1, new Txn("golden", List.of(), entries))
+                .state());
+        Map<String, String> written = new LinkedHashMap<>();
+        List.of(Kind.VMS, Kind.SNAPSHOTS, Kind.VOLUMES, Kind.VOLUME_SNAPSHOTS, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS)
+                .forEach(kind -> writeAll(picture, kind, written));
+        assertEquals(golden.keySet(), written.keySet());
+        for (String key : golden.keySet()) {
+            assertEquals(List.of(), lost(key, JSON.readTree(golden.get(key)), JSON.readTree(written.get(key))));
+        }
+    }
+
+    private static <T> void writeAll(Picture picture, Kind<T> kind, Map<String, String> to) {
+        picture.all(kind).forEach((name, value) -> to.put(kind.key(name), kind.write(value)));
+    }
+
+    @Test
+    void aRecordOfLevel3KeepsAllItsFields(@TempDir Path folder) throws IOException {
+        Path file = folder.resolve("vm.json");
+        JsonNode golden = JSON.readTree(bytes("vm-level-3.json"));
+        SealedJson.write(file, "stardust-vm", 1, golden);
+        SealedJson.write(file, "stardust-vm", 1, SealedJson.read(file, "stardust-vm", 1, VmRecord.class));
+        assertEquals(List.of(), lost("vm", golden, SealedJson.read(file, "stardust-vm", 1, JsonNode.class)));
+    }
+
+    @Test
     void theRecordOfAVmIsRead(@TempDir Path folder) throws IOException {
         Path file = folder.resolve("vm.json");
         Files.write(file, bytes("vm-3ffc889.json"));

@@ -9,6 +9,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -31,6 +32,7 @@ public final class FakeAgent implements AutoCloseable {
     private String state = "none";
     private int code;
     private int errno;
+    private byte[] lastCall;
     private SocketChannel channel;
 
     /** Listens at a unix socket. */
@@ -45,6 +47,11 @@ public final class FakeAgent implements AutoCloseable {
     /** What it was asked for, in order. */
     public synchronized List<String> asked() {
         return List.copyOf(asked);
+    }
+
+    /** The payload of the last call, in hex. */
+    synchronized String lastCall() {
+        return HexFormat.of().formatHex(lastCall);
     }
 
     /** The secrets that came with the command. */
@@ -146,6 +153,7 @@ public final class FakeAgent implements AutoCloseable {
     }
 
     private void call(AgentFrame frame) throws IOException {
+        lastCall = frame.payload();
         List<AgentFields.Field> fields = AgentFields.parse(frame.payload());
         AgentFields answer = new AgentFields();
         int operation = (int) AgentFields.number(fields, AgentFields.OPERATION);

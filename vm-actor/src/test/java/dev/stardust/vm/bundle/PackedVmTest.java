@@ -110,4 +110,13 @@ class PackedVmTest {
             assertThrows(BundleException.class, () -> PackedVm.ofJson(json, "x"), wrong::toString);
         }
     }
+
+    @Test
+    void theIdOfTheVmIsStoredAsItsFieldId() throws IOException {
+        String id = "0123456789abcdef0123456789abcdef";
+        String json = PackedVm.of(vm.withId(id), "2026", false).json();
+        assertTrue(json.contains("\"id\":\"" + id + "\""), json);
+        assertEquals(id, PackedVm.ofJson(json, "x").vm().id());
+        assertThrows(BundleException.class, () -> PackedVm.ofJson(json.replace(id, "not an id"), "x"));
+    }
 }
