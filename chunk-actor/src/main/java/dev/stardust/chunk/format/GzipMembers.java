@@ -1,5 +1,6 @@
 package dev.stardust.chunk.format;
 
+import dev.stardust.chunk.file.BulkInputStream;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -12,7 +13,7 @@ import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
  * Decompresses a gzip stream of one or more members. The JDK's reader silently stops at a member whose header is truncated or
  * damaged; the library's rejects the padding and signatures that some vendors append.
  */
-final class GzipMembers extends InputStream {
+final class GzipMembers extends BulkInputStream {
     private static final int MAGIC_FIRST = 0x1f;
     private static final int MAGIC_SECOND = 0x8b;
     private static final int HEADER_BYTES = 10;
@@ -54,12 +55,6 @@ final class GzipMembers extends InputStream {
                 return (edited.available() > 0 ? edited : in).read(bytes, offset, length);
             }
         });
-    }
-
-    @Override
-    public int read() throws IOException {
-        byte[] one = new byte[1];
-        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.stardust.chunk.format;
 
+import dev.stardust.chunk.file.BulkInputStream;
 import java.io.ByteArrayOutputStream;
-import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 
@@ -9,7 +9,7 @@ import java.io.InputStream;
  * Keeps what is read of a tar while headers are read: the library gives values of pax headers as text only, and those of
  * extended attributes are any bytes.
  */
-final class HeaderTap extends FilterInputStream {
+final class HeaderTap extends BulkInputStream {
     private static final int BLOCK_BYTES = 512;
     private static final int SIZE_AT = 124;
     private static final int SIZE_DIGITS = 12;
@@ -17,6 +17,7 @@ final class HeaderTap extends FilterInputStream {
     private static final int PAX_OF_FILE = 'x';
     private static final int MAX_BYTES = 8 << 20;
 
+    private final InputStream in;
     private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
 
     /** Bytes that were read of the tar. */
@@ -28,7 +29,7 @@ final class HeaderTap extends FilterInputStream {
     private boolean keeping;
 
     HeaderTap(InputStream in) {
-        super(in);
+        this.in = in;
     }
 
     /** Forgets, and keeps what is read from now on, without what is left of the block that is being read. */
@@ -74,14 +75,8 @@ final class HeaderTap extends FilterInputStream {
     }
 
     @Override
-    public int read() throws IOException {
-        byte[] one = new byte[1];
-        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-    }
-
-    @Override
     public int read(byte[] bytes, int offset, int length) throws IOException {
-        int n = super.read(bytes, offset, length);
+        int n = in.read(bytes, offset, length);
         if (n > 0) {
             if (keeping) {
                 int before = (int) Math.min(n, Math.max(0, keptFrom - position));
@@ -99,8 +94,13 @@ final class HeaderTap extends FilterInputStream {
     }
 
     @Override
-    public boolean markSupported() {
-        return false;
+    public int available() throws IOException {
+        return in.available();
+    }
+
+    @Override
+    public void close() throws IOException {
+        in.close();
     }
 
     private void keep(byte[] bytes, int offset, int length) throws IOException {

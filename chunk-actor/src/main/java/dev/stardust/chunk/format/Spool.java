@@ -1,5 +1,6 @@
 package dev.stardust.chunk.format;
 
+import dev.stardust.chunk.file.BulkInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -90,14 +91,8 @@ final class Spool implements AutoCloseable {
     }
 
     private InputStream open(long at, long length) {
-        return new InputStream() {
+        return new BulkInputStream() {
             private long done;
-
-            @Override
-            public int read() throws IOException {
-                byte[] one = new byte[1];
-                return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-            }
 
             /** Some gzip readers take a member for the last one when nothing is said to follow. */
             @Override

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.file.BulkInputStream;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.TreeWriter.Trailer;
 import dev.stardust.chunk.manifest.DataChunker;
@@ -254,7 +255,7 @@ public final class TreeImage {
     }
 
     /** Bytes of the tree, in order. */
-    private final class Part extends InputStream {
+    private final class Part extends BulkInputStream {
         private final NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
         private final long end;
         private long at;
@@ -265,12 +266,6 @@ public final class TreeImage {
             }
             this.at = at;
             end = at + length;
-        }
-
-        @Override
-        public int read() throws IOException {
-            byte[] one = new byte[1];
-            return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
         }
 
         @Override

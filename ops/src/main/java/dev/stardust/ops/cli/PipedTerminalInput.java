@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.file.BulkInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.concurrent.TimeUnit;
@@ -10,7 +11,7 @@ import java.util.concurrent.locks.LockSupport;
  * of the input is typed as Ctrl-D. The key is repeated: each one ends only a single read, and a shell that is just
  * switching its terminal to raw mode loses it.
  */
-final class PipedTerminalInput extends InputStream {
+final class PipedTerminalInput extends BulkInputStream {
     private static final byte CTRL_D = 4;
     private static final long FIRST_PAUSE_MS = 50;
     private static final long LONGEST_PAUSE_MS = 2_000;
@@ -22,12 +23,6 @@ final class PipedTerminalInput extends InputStream {
 
     PipedTerminalInput(InputStream source) {
         this.source = source;
-    }
-
-    @Override
-    public int read() throws IOException {
-        byte[] one = new byte[1];
-        return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.stardust.ops.copy;
 
+import dev.stardust.chunk.file.BulkInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -101,15 +102,9 @@ public final class Pieces extends OutputStream {
 
     /** To be read by one thread. */
     public InputStream input() {
-        return new InputStream() {
+        return new BulkInputStream() {
             private byte[] piece = {};
             private int at;
-
-            @Override
-            public int read() throws IOException {
-                byte[] one = new byte[1];
-                return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-            }
 
             @Override
             public int read(byte[] into, int offset, int length) throws IOException {

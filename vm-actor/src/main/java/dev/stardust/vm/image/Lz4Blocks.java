@@ -1,5 +1,6 @@
 package dev.stardust.vm.image;
 
+import dev.stardust.chunk.file.BulkInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,7 +12,7 @@ import org.apache.commons.compress.compressors.lz4.BlockLZ4CompressorInputStream
  * Unpacks lz4's legacy frame (lz4_Frame_format.md, "Legacy frame"), which is what a kernel's build makes and what libraries do
  * not read: the magic number, then blocks of a length in 4 bytes, little-endian, and that much of lz4.
  */
-final class Lz4Blocks extends InputStream {
+final class Lz4Blocks extends BulkInputStream {
     static final int MAGIC = 0x184c_2102;
 
     /** What a block of 8 MiB, the most that one holds, is at most when it does not compress. */
@@ -23,12 +24,6 @@ final class Lz4Blocks extends InputStream {
     /** Unpacks {@code frame}, which has been seen to begin with the magic number, to its end. */
     Lz4Blocks(ByteBuffer frame) {
         this.frame = frame.slice().order(ByteOrder.LITTLE_ENDIAN).position(Integer.BYTES);
-    }
-
-    @Override
-    public int read() throws IOException {
-        byte[] one = new byte[1];
-        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
     }
 
     @Override
