@@ -33,6 +33,13 @@ record CpuFeatures(Map<String, Long> words) {
     private static final int MAX_TEXT_BYTES = 8 << 10;
     private static final Pattern WORD = Pattern.compile("([0-9a-f]{1,8}\\.[0-9a-f]{1,8}\\.E[A-D]X)=([0-9a-f]{1,8})");
 
+    /**
+     * Bits that differ between AMD and Intel hosts under one CPU model, and that no instruction depends on. On KVM the guest sees
+     * the host's vendor, and for AMD QEMU repeats bits of leaf 1 in leaf 0x80000001. ERMS only reports that {@code rep movsb} is
+     * fast; the model for x86-64-v3 has it, but older AMD CPUs of that level do not.
+     */
+    private static final Map<String, Long> IGNORED = Map.of("80000001.0.EDX", 0x0183_f3ffL, "7.0.EBX", 1L << 9);
+
     /** Asks a QEMU about its first vCPU, after it has left out what the accelerator cannot provide. */
     static CpuFeatures of(Monitor monitor) {
         JsonNodeFactory json = JsonNodeFactory.instance;
@@ -81,7 +88,8 @@ record CpuFeatures(Map<String, Long> words) {
         List<String> missing = new ArrayList<>();
         Matcher saved = WORD.matcher(recorded(stream));
         while (saved.find()) {
-            long bits = Long.parseLong(saved.group(2), 16) & ~words.getOrDefault(saved.group(1), 0L);
+            long accepted = words.getOrDefault(saved.group(1), 0L) | IGNORED.getOrDefault(saved.group(1), 0L);
+            long bits = Long.parseLong(saved.group(2), 16) & ~accepted;
             if (bits != 0) {
                 missing.add("CPUID " + saved.group(1) + " bits 0x" + Long.toHexString(bits));
             }

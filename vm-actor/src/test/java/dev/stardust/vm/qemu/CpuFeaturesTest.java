@@ -49,6 +49,26 @@ class CpuFeaturesTest {
         assertDoesNotThrow(() -> AVX2.requireAllOf(SSE3.recordIn(bytes(PLAIN))));
     }
 
+    /** The words are those that QEMU 7.2 reports for Nehalem-v1 with each vendor. */
+    @Test
+    void aNamedModelMovesBetweenAmdAndIntel() {
+        CpuFeatures amd = features(Map.of("1.0.EDX", 0x078b_fbfdL, "80000001.0.EDX", 0x2193_fbfdL));
+        CpuFeatures intel = features(Map.of("1.0.EDX", 0x078b_fbfdL, "80000001.0.EDX", 0x2010_0800L));
+        assertDoesNotThrow(() -> intel.requireAllOf(amd.recordIn(bytes(PLAIN))));
+        assertDoesNotThrow(() -> amd.requireAllOf(intel.recordIn(bytes(PLAIN))));
+
+        CpuFeatures withoutNx = features(Map.of("1.0.EDX", 0x078b_fbfdL, "80000001.0.EDX", 0x2000_0800L));
+        String text = assertThrows(MachineException.class, () -> withoutNx.requireAllOf(amd.recordIn(bytes(PLAIN))))
+                .getMessage();
+        assertTrue(text.contains("(CPUID 80000001.0.EDX bits 0x100000)"), text);
+    }
+
+    @Test
+    void theHintForFastStringCopiesIsNotRequired() {
+        byte[] withErms = features(Map.of("7.0.EBX", 0x220L)).recordIn(bytes(PLAIN));
+        assertDoesNotThrow(() -> AVX2.requireAllOf(withErms));
+    }
+
     @Test
     void aStateOfAnEarlierVersionIsAccepted() {
         assertDoesNotThrow(() -> SSE3.requireAllOf(bytes(PLAIN)));
