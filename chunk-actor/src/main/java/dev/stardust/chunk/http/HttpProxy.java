@@ -95,7 +95,8 @@ final class HttpProxy {
         return new ConnectionSetupException(
                 "the connection through " + this + " failed (" + why + "). Check the proxy, or add " + target.getHost()
                         + " to NO_PROXY",
-                e);
+                e,
+                !why.matches("(?s).*HTTP/\\S+ 4(?!08|29).*"));
     }
 
     ConnectionSetupException unauthorized() {

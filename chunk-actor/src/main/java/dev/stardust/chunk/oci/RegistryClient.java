@@ -93,7 +93,12 @@ final class RegistryClient {
             try {
                 http = requests.send(method, at, with(headers, shown), body);
                 status = Http.status(http);
-            } catch (ConnectionSetupException | ConnectException | UnknownHostException | SSLException e) {
+            } catch (ConnectionSetupException e) {
+                if (!e.isRetryable() || ++tries > TRIES) {
+                    throw unreachable(at, e);
+                }
+                continue;
+            } catch (ConnectException | UnknownHostException | SSLException e) {
                 throw unreachable(at, e);
             } catch (IOException e) {
                 if (++tries > TRIES) {

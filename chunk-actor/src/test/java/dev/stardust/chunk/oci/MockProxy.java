@@ -8,6 +8,8 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -19,6 +21,9 @@ final class MockProxy implements AutoCloseable {
 
     /** The {@code Proxy-Authorization} that it requires, or null. */
     volatile String required;
+
+    /** The statuses with which it answers the next requests in the server's place. */
+    final Queue<Integer> failures = new ConcurrentLinkedQueue<>();
 
     private final ServerSocket server = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
@@ -62,6 +67,11 @@ final class MockProxy implements AutoCloseable {
                 write(
                         client,
                         "HTTP/1.1 407 Denied\r\nProxy-Authenticate: Basic realm=\"proxy\"\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+                return;
+            }
+            Integer failure = failures.poll();
+            if (failure != null) {
+                write(client, "HTTP/1.1 " + failure + " Failed\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
                 return;
             }
             boolean tunnel = line[0].equals("CONNECT");

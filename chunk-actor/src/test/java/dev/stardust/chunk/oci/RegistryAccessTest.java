@@ -162,6 +162,19 @@ class RegistryAccessTest {
     }
 
     @Test
+    void aFailedTunnelIsRetriedUnlessTheProxyDeniesIt() throws IOException {
+        String host = NAME + ":" + registry(NAME).port();
+        trust("certs.d/" + host);
+        environment.put("HTTPS_PROXY", proxy.address());
+        proxy.failures.add(403);
+        refused(host, false, "403");
+        proxy.failures.addAll(List.of(502, 502, 502, 504));
+        refused(host, false, "504");
+        proxy.failures.addAll(List.of(502, 503, 504));
+        pull(host, false);
+    }
+
+    @Test
     void aServerInsideATunnelNeverGetsTheProxysPassword() throws IOException {
         MockRegistry registry = registry(NAME);
         List<String> leaked = new CopyOnWriteArrayList<>();

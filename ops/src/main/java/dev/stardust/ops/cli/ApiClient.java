@@ -206,7 +206,8 @@ public final class ApiClient {
                 throw new CliException(
                         CliException.REFUSED,
                         "the proxy in HTTP_PROXY cannot reach the node at " + address + " (HTTP " + status
-                                + "). Check the node, or add " + url.getHost() + " to NO_PROXY");
+                                + "). Check the node, or add " + url.getHost() + " to NO_PROXY",
+                        new IOException("HTTP " + status)); // Uploads retry failures that have such a cause.
             }
             if (status >= 400) {
                 throw failure(http, status);

@@ -116,7 +116,9 @@ final class WebBytes implements BundleBytes {
             } catch (BundleException e) {
                 throw e;
             } catch (ConnectionSetupException e) {
-                throw new BundleException("cannot read " + this + ": " + e.getMessage(), e);
+                if (!e.isRetryable() || tried == TRIES) {
+                    throw new BundleException("cannot read " + this + ": " + e.getMessage(), e);
+                }
             } catch (ClusterException | IllegalArgumentException e) {
                 throw new BundleException(e.getMessage(), e);
             } catch (IOException e) {
@@ -127,8 +129,8 @@ final class WebBytes implements BundleBytes {
                                     + "): check the address, or try again later",
                             e);
                 }
-                LockSupport.parkNanos(tried * REST_NS);
             }
+            LockSupport.parkNanos(tried * REST_NS);
         }
     }
 

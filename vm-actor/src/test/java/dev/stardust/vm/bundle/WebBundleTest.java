@@ -11,6 +11,9 @@ import dev.stardust.chunk.manifest.Progress;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -137,5 +140,31 @@ class WebBundleTest {
         try (BundleFile bundle = BundleFile.open("http://files.invalid/good", access)) {
             assertEquals("web", bundle.contents(null).vm().name());
         }
+    }
+
+    @Test
+    void aFailedConnectionToAProxyIsRetried() throws IOException {
+        AtomicInteger attempts = new AtomicInteger();
+        try (ServerSocket proxy = new ServerSocket(0, 0, InetAddress.getLoopbackAddress())) {
+            new Thread(() -> {
+                        while (!proxy.isClosed()) {
+                            try (Socket client = proxy.accept()) {
+                                attempts.incrementAndGet();
+                                client.getOutputStream()
+                                        .write("HTTP/1.1 502 Bad Gateway\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                                client.getInputStream().readAllBytes();
+                            } catch (IOException e) {
+                                // The client or the test closed the socket.
+                            }
+                        }
+                    })
+                    .start();
+            HttpAccess access = new HttpAccess(Map.of("https_proxy", "127.0.0.1:" + proxy.getLocalPort()), null);
+            String text = assertThrows(
+                            BundleException.class, () -> BundleFile.open("https://files.invalid/good", access))
+                    .getMessage();
+            assertTrue(text.contains("add files.invalid to NO_PROXY"), text);
+        }
+        assertEquals(3, attempts.get());
     }
 }
