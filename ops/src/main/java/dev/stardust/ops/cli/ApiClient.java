@@ -19,7 +19,9 @@ import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -31,6 +33,9 @@ public final class ApiClient {
     /** After a request with a body, the JDK does not hand out that of a 401. */
     private static final String WRONG_TOKEN =
             "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE";
+
+    /** Other codes come from caching proxies. */
+    private static final Pattern WARNING = Pattern.compile("299 - \"([^\"]*)\"");
 
     private static final int CONNECT_TIMEOUT_MS = 5_000;
 
@@ -44,6 +49,7 @@ public final class ApiClient {
     private final String token;
     private final SSLSocketFactory sockets;
     private final Proxies proxies;
+    private final Consumer<String> warnings;
 
     /** Whether the node has answered with bytes as they are, and so takes them too. */
     private volatile boolean takesPlain;
@@ -60,11 +66,16 @@ public final class ApiClient {
 
     /** One that speaks TLS to a node that this believes; plain text for null. */
     public ApiClient(String address, String token, SSLContext tls) {
-        this(address, token, tls, Proxies.NONE);
+        this(address, token, tls, Proxies.NONE, warning -> {});
     }
 
-    /** The command line's client. Nodes connect to each other directly, as their other protocols must. */
-    ApiClient(String address, String token, SSLContext tls, Proxies proxies) {
+    /**
+     * The command line's client. Nodes connect to each other directly, as their other protocols must.
+     *
+     * @param warnings receives the text of each warning in a response
+     */
+    ApiClient(String address, String token, SSLContext tls, Proxies proxies, Consumer<String> warnings) {
+        this.warnings = warnings;
         this.proxies = proxies;
         sockets = tls == null ? null : tls.getSocketFactory();
         this.address = address;
@@ -209,6 +220,7 @@ public final class ApiClient {
                                 + "). Check the node, or add " + url.getHost() + " to NO_PROXY",
                         new IOException("HTTP " + status)); // Uploads retry failures that have such a cause.
             }
+            reportWarnings(http);
             if (status >= 400) {
                 throw failure(http, status);
             }
@@ -261,6 +273,18 @@ public final class ApiClient {
         if (body != null) {
             http.setDoOutput(true);
             http.setFixedLengthStreamingMode(body.length);
+        }
+    }
+
+    /** Reads the headers, because arrays and binary responses have no field for warnings. */
+    private void reportWarnings(HttpURLConnection http) {
+        for (int i = 0; http.getHeaderField(i) != null; i++) {
+            if ("Warning".equalsIgnoreCase(http.getHeaderFieldKey(i))) {
+                Matcher warning = WARNING.matcher(http.getHeaderField(i));
+                while (warning.find()) {
+                    warnings.accept(warning.group(1));
+                }
+            }
         }
     }
 

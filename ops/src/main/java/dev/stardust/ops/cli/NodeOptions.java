@@ -12,6 +12,8 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import picocli.CommandLine.Option;
 
 /** Which node to talk to, and with which token: flags, else environment, else the local defaults. */
@@ -31,6 +33,8 @@ final class NodeOptions {
             description = "file with the API token (default: $STARDUST_TOKEN_FILE, else 'token' in the data folder)")
     private Path tokenFile;
 
+    private final Set<String> printedWarnings = ConcurrentHashMap.newKeySet();
+
     ApiClient client() {
         String named = node != null
                 ? node
@@ -49,12 +53,19 @@ final class NodeOptions {
                     : new Proxies(CliContext.current().environment());
             // What stays on this machine needs no handshake, which takes a command twice as long.
             boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
-            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies);
+            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn);
         } catch (NoSuchFileException e) {
             throw new CliException(
                     CliException.REFUSED, "TLS takes " + authority + ": copy it from a node's data folder");
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot speak TLS to " + address + ": " + e.getMessage());
+        }
+    }
+
+    /** Prints each warning once, because a command may repeat a request many times. */
+    private void warn(String warning) {
+        if (printedWarnings.add(warning)) {
+            CliContext.current().err().println("warning: the node reports: " + Printable.of(warning));
         }
     }
 
