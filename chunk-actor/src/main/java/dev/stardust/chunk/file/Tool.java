@@ -71,7 +71,7 @@ public final class Tool {
     /** As the other, while somebody watches. */
     public static String run(String debianPackage, String purpose, List<String> command, Input input, Watch watch)
             throws IOException {
-        Process process = start(debianPackage, purpose, new ProcessBuilder(command).redirectErrorStream(true));
+        Process process = start(debianPackage, purpose, command, true);
         try {
             CompletableFuture<String> said = CompletableFuture.supplyAsync(() -> text(process.getInputStream()));
             IOException unwritten = write(input, process.getOutputStream());
@@ -107,7 +107,7 @@ public final class Tool {
      */
     public static void read(String debianPackage, String purpose, List<String> command, Output output)
             throws IOException {
-        Process process = start(debianPackage, purpose, new ProcessBuilder(command));
+        Process process = start(debianPackage, purpose, command, false);
         try {
             process.getOutputStream().close();
             CompletableFuture<String> said = CompletableFuture.supplyAsync(() -> text(process.getErrorStream()));
@@ -128,14 +128,17 @@ public final class Tool {
         }
     }
 
-    private static Process start(String debianPackage, String purpose, ProcessBuilder builder) throws IOException {
+    private static Process start(String debianPackage, String purpose, List<String> command, boolean mergeErrors)
+            throws IOException {
+        ProcessContext context = ProcessContext.current();
+        ProcessBuilder builder = context.builder(command).redirectErrorStream(mergeErrors);
         addLowerCaseProxies(builder.environment());
         try {
-            return builder.start();
+            return context.start(builder);
         } catch (IOException e) {
             throw new IOException(
-                    builder.command().get(0) + " is needed " + purpose + ": install it ("
-                            + HostPackages.install(debianPackage) + ")",
+                    command.get(0) + " is needed " + purpose + ": install it (" + HostPackages.install(debianPackage)
+                            + ")",
                     e);
         }
     }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.build;
 
+import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.file.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,8 +14,11 @@ public final class BuildCache {
 
     /** Where it is. */
     public static Path folder() {
-        String cache = System.getenv("XDG_CACHE_HOME");
-        Path base = cache != null ? Path.of(cache) : Path.of(System.getProperty("user.home"), ".cache");
+        ProcessContext context = ProcessContext.current();
+        String cache = context.environment().getOrDefault("XDG_CACHE_HOME", "");
+        Path base = cache.isEmpty()
+                ? Path.of(System.getProperty("user.home"), ".cache")
+                : context.directory().resolve(cache);
         return base.resolve("stardust");
     }
 

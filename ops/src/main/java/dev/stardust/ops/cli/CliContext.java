@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.file.ProcessContext;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.InputStream;
@@ -11,8 +12,8 @@ import java.util.Map;
 import java.util.function.IntSupplier;
 
 /**
- * The working directory, environment and streams of one command. Commands use these and not the JVM's own, so that
- * several can run in one JVM.
+ * The working directory, environment and streams of one command. Commands and their child processes use these and
+ * not the JVM's own, so that several can run in one JVM.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -27,8 +28,7 @@ public final class CliContext {
     /** Inherited, because a command starts threads that read and write its streams. */
     private static final InheritableThreadLocal<CliContext> CURRENT = new InheritableThreadLocal<>();
 
-    private final Path directory;
-    private final Map<String, String> environment;
+    private final ProcessContext children;
     private final InputStream in;
     private final OutputStream out;
     private final OutputStream err;
@@ -36,8 +36,7 @@ public final class CliContext {
     /** A context without a terminal and without signals. Relative paths are resolved against {@code directory}. */
     public CliContext(
             Path directory, Map<String, String> environment, InputStream in, OutputStream out, OutputStream err) {
-        this.directory = directory;
-        this.environment = Map.copyOf(environment);
+        this.children = new ProcessContext(directory, environment);
         this.in = in;
         this.out = out;
         this.err = err;
@@ -54,7 +53,7 @@ public final class CliContext {
         CliContext before = CURRENT.get();
         CURRENT.set(this);
         try {
-            return command.getAsInt();
+            return children.run(command);
         } finally {
             CURRENT.set(before);
         }
@@ -66,17 +65,17 @@ public final class CliContext {
     }
 
     Map<String, String> environment() {
-        return environment;
+        return children.environment();
     }
 
     /** The value of an environment variable, or null. */
     String variable(String name) {
-        return environment.get(name);
+        return environment().get(name);
     }
 
     /** The file that the user means. {@code -} stays as it is, because it stands for a standard stream. */
     Path path(String typed) {
-        return typed.equals("-") ? Path.of(typed) : directory.resolve(typed);
+        return typed.equals("-") ? Path.of(typed) : children.directory().resolve(typed);
     }
 
     /** Standard input. */

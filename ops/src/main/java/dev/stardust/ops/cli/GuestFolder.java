@@ -25,40 +25,29 @@ final class GuestFolder {
     /** Puts what is in a folder of here there; the folder is made if it is missing. */
     void upload(Path folder) throws IOException {
         inGuest(List.of("mkdir", "-p", path), null, new ByteArrayOutputStream());
-        Process tar = tar(List.of("tar", "-C", folder.toString(), "-cf", "-", "."));
-        try {
-            tar.getOutputStream().close();
-            inGuest(List.of("tar", "-C", path, "-xf", "-"), tar.getInputStream(), new ByteArrayOutputStream());
+        try (LocalTar tar = new LocalTar("-C", folder.toString(), "-cf", "-", ".")) {
+            tar.stdin().close();
+            inGuest(List.of("tar", "-C", path, "-xf", "-"), tar.stdout(), new ByteArrayOutputStream());
             requireGood(tar);
-        } finally {
-            tar.destroy();
         }
     }
 
     /** Puts what is there into a folder of here, which is made if it is missing. */
     void download(Path folder) throws IOException {
         Files.createDirectories(folder);
-        Process tar = tar(List.of("tar", "-C", folder.toString(), "--no-same-owner", "-xf", "-"));
-        try {
-            try (OutputStream in = tar.getOutputStream()) {
+        try (LocalTar tar = new LocalTar("-C", folder.toString(), "--no-same-owner", "-xf", "-")) {
+            try (OutputStream in = tar.stdin()) {
                 inGuest(List.of("tar", "-C", path, "-cf", "-", "."), null, in);
             }
             requireGood(tar);
-        } finally {
-            tar.destroy();
         }
     }
 
-    private static Process tar(List<String> command) throws IOException {
-        return new ProcessBuilder(command)
-                .redirectError(ProcessBuilder.Redirect.INHERIT)
-                .start();
-    }
-
-    private static void requireGood(Process tar) {
+    private static void requireGood(LocalTar tar) {
         try {
-            if (tar.waitFor() != 0) {
-                throw new CliException(CliException.REFUSED, "tar failed here with code " + tar.exitValue());
+            int code = tar.waitFor();
+            if (code != 0) {
+                throw new CliException(CliException.REFUSED, "tar failed here with code " + code);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

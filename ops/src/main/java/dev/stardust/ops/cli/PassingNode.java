@@ -35,7 +35,8 @@ final class PassingNode {
         }
         this.err = err;
         // Disks do not belong into /tmp, which may be memory.
-        Path temporary = Path.of(CliContext.current().environment().getOrDefault("TMPDIR", "/var/tmp"));
+        Path temporary =
+                CliContext.current().path(CliContext.current().environment().getOrDefault("TMPDIR", "/var/tmp"));
         cluster = new LocalCluster(Files.createTempDirectory(temporary, "stardust-"), List.of());
         node = cluster.add("alone", "127.0.0.1", LocalCluster.freePortBase(1), UnaryOperator.identity());
     }

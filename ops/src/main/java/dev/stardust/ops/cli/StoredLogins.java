@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.ops.resource.Images.Login;
-import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -14,7 +14,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 
 /** The user's logins for registries, as podman, skopeo and docker store them (containers-auth.json(5)). */
 final class StoredLogins {
@@ -23,10 +22,10 @@ final class StoredLogins {
     private static final String TOKEN_USER = "<token>";
     private static final int HELPER_S = 60;
 
-    private final Map<String, String> environment;
+    private final ProcessContext context;
 
     StoredLogins(Map<String, String> environment) {
-        this.environment = environment;
+        context = new ProcessContext(ProcessContext.current().directory(), environment);
     }
 
     /**
@@ -50,6 +49,7 @@ final class StoredLogins {
 
     /** In the order in which podman reads them. */
     private List<Path> files() {
+        Map<String, String> environment = context.environment();
         Path home = Path.of(environment.getOrDefault("HOME", System.getProperty("user.home")));
         List<Path> files = new ArrayList<>();
         if (environment.containsKey("REGISTRY_AUTH_FILE")) {
@@ -68,7 +68,7 @@ final class StoredLogins {
                 environment.getOrDefault(
                         "DOCKER_CONFIG", home.resolve(".docker").toString()),
                 "config.json"));
-        return files;
+        return files.stream().map(context.directory()::resolve).toList();
     }
 
     private static String user() {
@@ -124,17 +124,6 @@ final class StoredLogins {
                 .orElse(config.path("credsStore").asText());
     }
 
-    /** Looks in the command's own PATH, which may differ from the JVM's. */
-    private String onPath(String program) {
-        return Stream.of(environment.getOrDefault("PATH", "").split(File.pathSeparator))
-                .filter(directory -> !directory.isEmpty())
-                .map(directory -> Path.of(directory, program))
-                .filter(Files::isExecutable)
-                .map(Path::toString)
-                .findFirst()
-                .orElse(program);
-    }
-
     /** Docker stores addresses, of its own registry an old one. */
     private static String normal(String key) {
         String name = key.replaceFirst("^https?://", "").replaceFirst("/(v[12]/?)?$", "");
@@ -166,9 +155,8 @@ final class StoredLogins {
         }
         String program = "docker-credential-" + name;
         try {
-            Process helper = new ProcessBuilder(onPath(program), "get")
-                    .redirectError(ProcessBuilder.Redirect.DISCARD)
-                    .start();
+            Process helper = context.start(
+                    context.builder(List.of(program, "get")).redirectError(ProcessBuilder.Redirect.DISCARD));
             try (OutputStream in = helper.getOutputStream()) {
                 in.write(host.getBytes(StandardCharsets.UTF_8));
             }

@@ -11,7 +11,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -190,27 +189,18 @@ final class Upload {
 
     /** As a tar, with owners, modes and attributes as they are. */
     private void sendFolder(Path folder, String before) throws IOException {
-        Process tar;
-        try {
-            tar = new ProcessBuilder(List.of(
-                            "tar",
-                            "-c",
-                            "--sort=name",
-                            "--numeric-owner",
-                            "--xattrs",
-                            "--xattrs-include=*",
-                            "--transform=flags=r;s,^\\./," + before + ",",
-                            "-C",
-                            folder.toString(),
-                            "."))
-                    .redirectError(ProcessBuilder.Redirect.INHERIT)
-                    .start();
-        } catch (IOException e) {
-            throw new IOException("tar is needed to send a folder: install it (apt-get install tar)", e);
-        }
-        try {
-            tar.getOutputStream().close();
-            long size = send(tar.getInputStream());
+        try (LocalTar tar = new LocalTar(
+                "-c",
+                "--sort=name",
+                "--numeric-owner",
+                "--xattrs",
+                "--xattrs-include=*",
+                "--transform=flags=r;s,^\\./," + before + ",",
+                "-C",
+                folder.toString(),
+                ".")) {
+            tar.stdin().close();
+            long size = send(tar.stdout());
             if (tar.waitFor() != 0) {
                 throw new IOException("tar could not read all of it");
             }
@@ -218,8 +208,6 @@ final class Upload {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
-        } finally {
-            tar.destroy();
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.ops.copy;
 
+import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.agent.GuestAgent;
 import java.io.BufferedInputStream;
@@ -52,7 +53,7 @@ public final class LocalAgent implements AgentCommand.Program {
     private static Process start(Path program, List<String> arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(program.toString()));
         command.addAll(arguments);
-        return new ProcessBuilder(command).start();
+        return ProcessContext.current().builder(command).start();
     }
 
     /** From an archive of the installation it has to be a file for a moment. */

@@ -1,5 +1,6 @@
 package dev.stardust.ops.launch;
 
+import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -29,11 +30,14 @@ public final class NodeProcess {
         command.addAll(JvmOptions.ofNative());
         command.addAll(Installation.homeOptions());
         command.addAll(Installation.archiveOptions(Installation.Jvm.NODE));
-        Stream.of(System.getenv().getOrDefault("STARDUST_JAVA_OPTIONS", "").split("\\s+"))
+        Stream.of(ProcessContext.current()
+                        .environment()
+                        .getOrDefault("STARDUST_JAVA_OPTIONS", "")
+                        .split("\\s+"))
                 .filter(option -> !option.isEmpty())
                 .forEach(command::add);
         command.addAll(List.of("-cp", Installation.classPath(), "dev.stardust.ops.node.NodeMain"));
         command.addAll(args);
-        return new ProcessBuilder(command);
+        return ProcessContext.current().builder(command);
     }
 }

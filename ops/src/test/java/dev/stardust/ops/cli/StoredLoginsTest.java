@@ -76,7 +76,7 @@ class StoredLoginsTest {
                 home.resolve("docker-credential-hub"),
                 "#!/bin/sh\n[ \"$(cat)\" = " + key + " ] && echo '{\"Username\":\"ann\",\"Secret\":\"p:w\"}'\n");
         Files.setPosixFilePermissions(helper, PosixFilePermissions.fromString("rwx------"));
-        environment.put("PATH", home.toString());
+        environment.put("PATH", home + ":" + System.getenv("PATH"));
         Files.writeString(
                 Files.createDirectories(home.resolve(".docker")).resolve("config.json"),
                 "{\"credHelpers\":{\"" + key + "\":\"hub\"}}");

@@ -1,0 +1,71 @@
+package dev.stardust.chunk.file;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntSupplier;
+import java.util.stream.Stream;
+
+/**
+ * The working directory and environment that child processes get. They are the JVM's own, except in a command that was
+ * given others.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public record ProcessContext(Path directory, Map<String, String> environment) {
+    public static final ProcessContext OF_JVM = new ProcessContext(Path.of(""), System.getenv());
+
+    /** Not inherited: a pool's thread would keep the context of the command that happened to start it. */
+    private static final ThreadLocal<ProcessContext> CURRENT = ThreadLocal.withInitial(() -> OF_JVM);
+
+    public ProcessContext {
+        // A child would resolve paths below a relative directory a second time.
+        directory = directory.toString().isEmpty() ? directory : directory.toAbsolutePath();
+        environment = Map.copyOf(environment);
+    }
+
+    public static ProcessContext current() {
+        return CURRENT.get();
+    }
+
+    /** Runs a command with this as the thread's current context. */
+    public int run(IntSupplier command) {
+        ProcessContext before = CURRENT.get();
+        CURRENT.set(this);
+        try {
+            return command.getAsInt();
+        } finally {
+            CURRENT.set(before);
+        }
+    }
+
+    /** Returns a builder for a child process in this context. */
+    public ProcessBuilder builder(List<String> command) {
+        ProcessBuilder builder = new ProcessBuilder(new ArrayList<>(command));
+        // Inheriting preserves variables whose bytes are not valid text.
+        if (!equals(OF_JVM)) {
+            builder.directory(directory.toAbsolutePath().toFile());
+            builder.environment().clear();
+            builder.environment().putAll(environment);
+        }
+        return builder;
+    }
+
+    /** Starts the process. The program is looked up in this context's PATH; the builder itself would search the JVM's. */
+    public Process start(ProcessBuilder builder) throws IOException {
+        String program = builder.command().get(0);
+        if (!equals(OF_JVM) && environment.containsKey("PATH") && !program.contains(File.separator)) {
+            Path found = Stream.of(environment.get("PATH").split(File.pathSeparator))
+                    .map(entry -> directory.resolve(entry).resolve(program).toAbsolutePath())
+                    .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
+                    .findFirst()
+                    .orElseThrow(() -> new IOException(program + " is not in PATH"));
+            builder.command().set(0, found.toString());
+        }
+        return builder.start();
+    }
+}

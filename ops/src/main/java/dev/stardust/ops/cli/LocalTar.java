@@ -1,0 +1,67 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.chunk.file.ProcessContext;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** A tar process on this machine, with the command's directory, environment and standard error. */
+final class LocalTar implements AutoCloseable {
+    private static final long LAST_MESSAGES_MS = 1_000;
+
+    private final Process process;
+    private final Thread errors;
+
+    LocalTar(String... arguments) throws IOException {
+        ProcessContext context = ProcessContext.current();
+        List<String> command =
+                Stream.concat(Stream.of("tar"), Stream.of(arguments)).toList();
+        try {
+            process = context.start(context.builder(command));
+        } catch (IOException e) {
+            throw new IOException("tar is needed to copy a directory: install it (apt-get install tar)", e);
+        }
+        errors = new Thread(this::forwardErrors, "tar-errors");
+        errors.setDaemon(true);
+        errors.start();
+    }
+
+    private void forwardErrors() {
+        PrintStream err = CliContext.current().err();
+        try {
+            process.getErrorStream().transferTo(err);
+        } catch (IOException e) {
+            // close() has stopped the process.
+        }
+        err.flush();
+    }
+
+    OutputStream stdin() {
+        return process.getOutputStream();
+    }
+
+    InputStream stdout() {
+        return process.getInputStream();
+    }
+
+    /** Returns the exit code, after all of tar's messages have been printed. */
+    int waitFor() throws InterruptedException {
+        errors.join();
+        return process.waitFor();
+    }
+
+    /** Stops tar if it still runs. Its last messages often explain why the command failed, so they are printed first. */
+    @Override
+    public void close() {
+        process.toHandle().destroy();
+        try {
+            errors.join(LAST_MESSAGES_MS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        process.destroy();
+    }
+}
