@@ -81,6 +81,7 @@ public final class Tool {
                 over = process.waitFor(LOOK_MS, TimeUnit.MILLISECONDS);
             }
             if (!over || process.exitValue() != 0) {
+                RunningTools.requireNotCancelled();
                 String text = over ? said.join() : "not done within " + TIMEOUT_S + " s";
                 IOException failure = new IOException(command.get(0) + " failed " + purpose + ": " + text);
                 if (unwritten != null) {
@@ -134,8 +135,9 @@ public final class Tool {
         ProcessBuilder builder = context.builder(command).redirectErrorStream(mergeErrors);
         addLowerCaseProxies(builder.environment());
         try {
-            return context.start(builder);
+            return RunningTools.start(context, builder);
         } catch (IOException e) {
+            RunningTools.requireNotCancelled();
             throw new IOException(
                     command.get(0) + " is needed " + purpose + ": install it (" + HostPackages.install(debianPackage)
                             + ")",

@@ -1,6 +1,7 @@
 package dev.stardust.chunk.format;
 
 import dev.stardust.chunk.file.Room;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.DiskData;
 import dev.stardust.chunk.manifest.Manifest;
@@ -164,7 +165,7 @@ public final class DiskFile implements DiskData {
     /** Removes what a crash has left in a folder of copies, with the folder. */
     public static void removeLeftovers(Path folder) throws IOException {
         if (Files.isDirectory(folder)) {
-            Tool.run("coreutils", "to remove " + folder, List.of("rm", "-rf", "--", folder.toString()));
+            TemporaryDirectory.remove(folder);
         }
     }
 

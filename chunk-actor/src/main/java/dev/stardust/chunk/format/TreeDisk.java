@@ -1,6 +1,7 @@
 package dev.stardust.chunk.format;
 
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -58,7 +59,7 @@ final class TreeDisk {
             });
             setXattrs(image, guarded);
         } finally {
-            Tool.run("coreutils", "to remove " + guarded, List.of("rm", "-rf", "--", guarded.toString()));
+            TemporaryDirectory.remove(guarded);
         }
     }
 

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.format.TreeImage;
 import dev.stardust.chunk.manifest.DiskData;
@@ -141,7 +142,8 @@ public final class LocalStore implements AutoCloseable {
      * folder, of which a raw image is made in the store's folder first.
      */
     public ImportResult importFile(String name, Path file, boolean digest, Progress progress) throws IOException {
-        try (DiskData data = DiskFile.open(file, temporary)) {
+        try (TemporaryDirectory work = TemporaryDirectory.in(temporary, "import-");
+                DiskData data = DiskFile.open(file, work.path())) {
             return importImage(name, data, digest, progress);
         }
     }
@@ -150,7 +152,8 @@ public final class LocalStore implements AutoCloseable {
     public ImportResult importStream(String name, String source, InputStream in, boolean digest, Progress progress)
             throws IOException {
         requireNew(name);
-        try (DiskData data = DiskFile.open(in, source, temporary)) {
+        try (TemporaryDirectory work = TemporaryDirectory.in(temporary, "import-");
+                DiskData data = DiskFile.open(in, source, work.path())) {
             return importImage(name, data, digest, progress);
         }
     }
@@ -162,8 +165,9 @@ public final class LocalStore implements AutoCloseable {
      */
     public ImportResult importFiles(String name, Path source) throws IOException {
         requireNew(name);
-        try (WriterLease lease = chunks.lease()) {
-            ImportResult result = TreeImage.store(source, temporary, lease, THREADS);
+        try (TemporaryDirectory work = TemporaryDirectory.in(temporary, "import-");
+                WriterLease lease = chunks.lease()) {
+            ImportResult result = TreeImage.store(source, work.path(), lease, THREADS);
             catalog.put(new ImageRecord(
                     name,
                     result.root().toString(),

@@ -1,12 +1,11 @@
 package dev.stardust.ops.build;
 
 import dev.stardust.chunk.file.ProcessContext;
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.List;
 
 /** Our part of the user's cache: whatever is there can be made again. */
 public final class BuildCache {
@@ -36,7 +35,7 @@ public final class BuildCache {
 
     /** Removes a folder with all that is in it. */
     public static void remove(Path work) throws IOException {
-        Tool.run("coreutils", "to remove " + work, List.of("rm", "-rf", "--", work.toString()));
+        TemporaryDirectory.remove(work);
     }
 
     /** The file of that name; it is made unless it is there, and is there whole or not at all. */
@@ -45,15 +44,12 @@ public final class BuildCache {
         if (Files.exists(file)) {
             return file;
         }
-        Files.createDirectories(file.getParent());
-        Path work = Files.createTempDirectory(file.getParent(), "build-");
-        try {
+        try (TemporaryDirectory temporary = TemporaryDirectory.in(file.getParent(), "build-")) {
+            Path work = temporary.path();
             Path unfinished = work.resolve("unfinished");
             maker.make(unfinished, Files.createDirectory(work.resolve("work")));
             Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
             return file;
-        } finally {
-            remove(work);
         }
     }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.build;
 
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -50,15 +51,14 @@ public final class DebianPackages {
 
     /** Unpacks that version of a package into a folder, which is made. */
     public void unpack(String name, String version, Path folder) throws IOException {
-        Path work = Files.createTempDirectory(folder.toAbsolutePath().getParent(), "deb-");
-        try {
+        try (TemporaryDirectory temporary =
+                TemporaryDirectory.in(folder.toAbsolutePath().getParent(), "deb-")) {
+            Path work = temporary.path();
             download(name, version, work);
             Tool.run(
                     "dpkg",
                     "to unpack the package " + name,
                     List.of("dpkg-deb", "-x", only(work).toString(), folder.toString()));
-        } finally {
-            BuildCache.remove(work);
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.build.BusyboxImage;
 import dev.stardust.ops.build.DebianImage;
@@ -70,13 +71,10 @@ final class ImageBuildCommand {
             if (kernel != null) {
                 requireKernel(client);
             }
-            Path work = BuildCache.newFolder();
-            try {
-                Path file = make(work);
+            try (TemporaryDirectory work = new TemporaryDirectory(BuildCache.newFolder())) {
+                Path file = make(work.path());
                 JsonNode imported = ImageImport.byNode(client, image, file, boot(client));
                 output.print(spec.commandLine().getOut(), imported, out -> ImageImport.show(out, image, imported));
-            } finally {
-                BuildCache.remove(work);
             }
             return 0;
         }

@@ -62,6 +62,7 @@ public final class LocalAgent implements AgentCommand.Program {
                 "stardust-agent",
                 "",
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        program.toFile().deleteOnExit(); // A signal skips the finally block.
         try (InputStream in = resource.openStream()) {
             Files.copy(in, program, StandardCopyOption.REPLACE_EXISTING);
             Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));

@@ -1,6 +1,7 @@
 package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.build.BusyboxImage;
@@ -54,9 +55,8 @@ final class LinuxPart implements AutoCloseable {
         Files.createDirectories(folder);
         // Both may need the network, which the namespace does not have.
         Path kernel = CloudKernel.newest().download();
-        Path work = BuildCache.newFolder();
-        try {
-            Path image = BusyboxImage.make(work, IMAGE_BYTES);
+        try (TemporaryDirectory work = new TemporaryDirectory(BuildCache.newFolder())) {
+            Path image = BusyboxImage.make(work.path(), IMAGE_BYTES);
             Path shown = folder.resolve("shown.json");
             List<String> command = new ArrayList<>(namespace());
             command.addAll(jvm());
@@ -77,8 +77,6 @@ final class LinuxPart implements AutoCloseable {
                 throw new IOException("the part with Linux VMs ended with code " + code);
             }
             return JSON.readValue(shown.toFile(), Shown.class);
-        } finally {
-            BuildCache.remove(work);
         }
     }
 

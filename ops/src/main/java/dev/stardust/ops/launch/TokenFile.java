@@ -48,8 +48,13 @@ public final class TokenFile {
     public static void replace(Path file, String text) throws IOException {
         Path beside = Files.createTempFile(
                 Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());
-        Files.writeString(beside, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-        Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+        try {
+            beside.toFile().deleteOnExit(); // A signal skips the finally block.
+            Files.writeString(beside, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+            Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(beside);
+        }
         DurableFiles.syncFolder(beside.getParent());
     }
 }

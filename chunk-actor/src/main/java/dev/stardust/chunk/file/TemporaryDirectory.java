@@ -1,0 +1,79 @@
+package dev.stardust.chunk.file;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * A work directory that is removed when it is closed, and also when a signal stops the JVM. In that case the {@link Tool}
+ * processes of the thread that created the directory are stopped first, because they write into it.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class TemporaryDirectory implements AutoCloseable {
+    /** The owner keeps running during the shutdown, and may add a file while the directory is being removed. */
+    private static final int ATTEMPTS = 3;
+
+    private final Path path;
+    private final Thread owner = Thread.currentThread();
+    private final Thread hook = new Thread(this::removeOnShutdown, "remove-temporary-directory");
+
+    /** Takes over a directory that has just been created. */
+    public TemporaryDirectory(Path path) throws IOException {
+        this.path = path;
+        try {
+            Runtime.getRuntime().addShutdownHook(hook);
+        } catch (IllegalStateException e) {
+            Files.delete(path);
+            throw new IOException("interrupted", e);
+        }
+    }
+
+    /** Creates a directory in {@code parent}, which is created if it is missing. */
+    public static TemporaryDirectory in(Path parent, String prefix) throws IOException {
+        return new TemporaryDirectory(Files.createTempDirectory(Files.createDirectories(parent), prefix));
+    }
+
+    /** Removes a directory with its contents, if it exists. */
+    public static void remove(Path directory) throws IOException {
+        try {
+            Files.deleteIfExists(directory);
+        } catch (DirectoryNotEmptyException e) {
+            // Unlike Java, rm handles paths of any length and names in any encoding.
+            Tool.run("coreutils", "to remove " + directory, List.of("rm", "-rf", "--", directory.toString()));
+        }
+    }
+
+    public Path path() {
+        return path;
+    }
+
+    private void removeOnShutdown() {
+        RunningTools.cancel(owner).join();
+        for (int attempt = 1; attempt <= ATTEMPTS && Files.exists(path); attempt++) {
+            try {
+                remove(path);
+            } catch (IOException e) {
+                if (attempt == ATTEMPTS) {
+                    throw new UncheckedIOException(e);
+                }
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        try {
+            remove(path);
+        } finally {
+            try {
+                Runtime.getRuntime().removeShutdownHook(hook);
+            } catch (IllegalStateException e) {
+                // The JVM is shutting down, and the hook finishes the removal.
+            }
+        }
+    }
+}
