@@ -32,7 +32,10 @@ final class FolderHost {
             return;
         }
         if (!isHere(client, Path.of(folder.toString()))) {
-            throw refused(folder, "the node " + client.address() + " is on another, or may not read it");
+            throw refused(
+                    folder,
+                    "the node " + client.address()
+                            + " is on another, or may not read it: run the command on the node's host");
         }
         String here = client.ask(Nodes.SELF, null).name();
         Object wanted = vm.putIfAbsent("host", here);
