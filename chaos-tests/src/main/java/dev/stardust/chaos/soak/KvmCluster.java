@@ -85,9 +85,7 @@ final class KvmCluster implements AutoCloseable {
         arguments.addAll(List.of("--port-base", Integer.toString(node.portBase()), "--token-file", "/lab/token"));
         // The lab's one CPU copies the last pages more slowly than any real host.
         arguments.addAll(List.of("--downtime-limit-ms", "10000"));
-        String command = NodeProcess.builder(arguments).command().stream()
-                .map(word -> "'" + word.replace("'", "'\\''") + "'")
-                .collect(Collectors.joining(" "));
+        String command = quoted(NodeProcess.builder(arguments).command());
         lab.shell("{ JAVA_TOOL_OPTIONS='%s' setsid %s; echo %s $?; } >/lab/%s.log 2>&1 &"
                 .formatted(LabHost.JAVA_OPTIONS, command, EXITED, node.name()));
         await(node.name() + " is " + state, () -> {
@@ -170,6 +168,16 @@ final class KvmCluster implements AutoCloseable {
         return cli(runLine(line), more);
     }
 
+    /** Like {@link #run}, but on the nodes' host, as the CLI requires for a host folder. The CLI is much slower there. */
+    void runInLab(String line) throws IOException {
+        System.out.println("    stardust " + runLine(line) + " (in the lab)");
+        lab.shell("JAVA_HOME=%s STARDUST_NODE=%s STARDUST_TOKEN_FILE=/lab/token %s"
+                .formatted(
+                        quoted(List.of(System.getProperty("java.home"))),
+                        address(nodes.get(0)),
+                        quoted(command(runLine(line)))));
+    }
+
     /** Starts {@code stardust run} on a terminal. */
     Pty runOnTerminal(String line) throws IOException {
         System.out.println("    stardust " + runLine(line));
@@ -231,6 +239,12 @@ final class KvmCluster implements AutoCloseable {
         command.addAll(List.of(line.split(" ")));
         command.addAll(List.of(more));
         return command;
+    }
+
+    private static String quoted(List<String> command) {
+        return command.stream()
+                .map(argument -> "'" + argument.replace("'", "'\\''") + "'")
+                .collect(Collectors.joining(" "));
     }
 
     private Map<String, String> environment() {

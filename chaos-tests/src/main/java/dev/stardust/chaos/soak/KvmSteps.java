@@ -36,6 +36,8 @@ final class KvmSteps {
     private static final String READ_MARK = "cat /dev/mark";
     private static final long MAX_CLOCK_ERROR_S = 2;
     private static final long MIN_FREED_KIB = 32 << 10;
+    private static final long BALLOON_MIB = 128;
+    private static final long PAGES_PER_MIB = 256;
 
     record Step(String name, Action action) {}
 
@@ -82,7 +84,7 @@ final class KvmSteps {
 
     private static void folder(KvmCluster cluster) throws IOException, InterruptedException {
         cluster.lab().shell("mkdir /lab/site && echo host >/lab/site/in");
-        cluster.run("-d --name sharing -v /lab/site:/site busybox sleep 100000");
+        cluster.runInLab("-d --name sharing -v /lab/site:/site busybox sleep 100000");
         expect("host", cluster.exec("sharing", "cat /site/in && echo guest >/site/out"));
         expect("guest", cluster.lab().shell("cat /lab/site/out"));
         requireConfinedOnKvm(cluster, "sharing");
@@ -131,9 +133,15 @@ final class KvmSteps {
         long worker = cluster.inspect("inflated").path("workerPid").asLong();
         long full = anonymousKib(cluster, worker);
         cluster.exec("inflated", "rm /m/file");
-        cluster.cli("balloon inflated 128MiB");
+        cluster.cli("balloon inflated " + BALLOON_MIB + "MiB");
+        // Free page reporting alone returns memory too, so the host's figure does not prove that the balloon grew.
+        cluster.await("the balloon is inflated", () -> balloonMib(cluster, "inflated") >= BALLOON_MIB);
         cluster.await("the host has the memory back", () -> anonymousKib(cluster, worker) < full - MIN_FREED_KIB);
         expect("alive", cluster.exec("inflated", "echo alive"));
+    }
+
+    private static long balloonMib(KvmCluster cluster, String vm) throws IOException, InterruptedException {
+        return Long.parseLong(cluster.exec(vm, "awk '/^balloon_inflate / { print $2 }' /proc/vmstat")) / PAGES_PER_MIB;
     }
 
     private static long anonymousKib(KvmCluster cluster, long pid) throws IOException {
