@@ -1,9 +1,9 @@
 #define _GNU_SOURCE
 #include "mounts.h"
 
+#include "copyup.h"
 #include "folders.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -32,19 +32,6 @@ void mounts_begin(void) {
     mount_at("sysfs", "/sys", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
 }
 
-static bool is_empty_folder(const char *path) {
-    DIR *folder = opendir(path);
-    if (folder == NULL) {
-        return false;
-    }
-    int entries = 0;
-    while (entries < 3 && readdir(folder) != NULL) {
-        entries++;
-    }
-    closedir(folder);
-    return entries < 3;
-}
-
 static void link_at(const char *target, const char *path) {
     if (symlink(target, path) < 0 && errno != EEXIST) {
         dprintf(2, "stardust-agent: cannot make %s: %s\n", path, strerror(errno));
@@ -70,6 +57,23 @@ static int list_mounts_below_tmp(char **found) {
     return count;
 }
 
+/* Mounts a tmpfs with a copy of the covered directory. If that fails, /tmp stays as it was: the image's files must not vanish. */
+static bool cover_tmp(int covered) {
+    if (mount("tmpfs", "/tmp", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777") < 0) {
+        dprintf(2, "stardust-agent: cannot mount tmpfs at /tmp: %s\n", strerror(errno));
+        return false;
+    }
+    int memory = open("/tmp", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    bool copied = copy_up(covered, memory);
+    if (!copied) {
+        dprintf(2, "stardust-agent: /tmp stays read-only, because its files cannot be copied to memory: %s."
+                   " Give the VM more memory, or use --tmpfs /tmp for an empty one\n", strerror(errno));
+        umount2("/tmp", MNT_DETACH);
+    }
+    close(memory);
+    return copied;
+}
+
 void mounts_tmp_in_memory(void) {
     static char *volumes[MAX_MOUNTS];
     struct stat root, tmp;
@@ -78,14 +82,12 @@ void mounts_tmp_in_memory(void) {
     }
     int count = list_mounts_below_tmp(volumes);
     int covered = open("/tmp", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (count > 0 || is_empty_folder("/tmp")) {
-        mount_at("tmpfs", "/tmp", MS_NOSUID | MS_NODEV, "mode=1777");
-    }
+    bool in_memory = cover_tmp(covered);
     for (int i = 0; i < count; i++) {
         char from[PATH_MAX];
         snprintf(from, sizeof from, "/proc/self/fd/%d/%s", covered, volumes[i] + 5);
         /* ENOENT: it is nested in a volume that has moved already. */
-        if (!folders_make(volumes[i]) || (mount(from, volumes[i], NULL, MS_MOVE, NULL) < 0 && errno != ENOENT)) {
+        if (in_memory && (!folders_make(volumes[i]) || (mount(from, volumes[i], NULL, MS_MOVE, NULL) < 0 && errno != ENOENT))) {
             dprintf(2, "stardust-agent: cannot move the mount at %s: %s\n", volumes[i], strerror(errno));
         }
         free(volumes[i]);

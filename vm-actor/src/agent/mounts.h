@@ -6,7 +6,7 @@
 void mounts_begin(void);
 /* What a system has besides, for the first process of a root that is there. */
 void mounts_of_system(void);
-/* Mounts a tmpfs at /tmp for a read-only root, unless that would hide files of the image. Volumes below it stay visible. */
+/* Mounts a tmpfs at /tmp for a read-only root, with a copy of the image's files. Volumes below it stay visible. */
 void mounts_tmp_in_memory(void);
 /* Writes all to the disks, and takes them out of use. */
 void mounts_end(void);

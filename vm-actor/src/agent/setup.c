@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mount.h>
 
 /* Once a boot: a host that has lost count asks again. */
@@ -38,13 +39,26 @@ static const char *apply(uint16_t tag, const char *before, const char *text) {
     return NULL;
 }
 
+/* Whether the host asks for a tmpfs at /tmp, which would hide a copy of the image's files. */
+static bool has_own_tmp(const struct frame *frame) {
+    bool found = false;
+    size_t at = 0;
+    struct field field;
+    while (!found && next_field(frame, &at, &field) > 0) {
+        char *path = field.tag == T_PATH ? text_of(&field) : NULL;
+        found = path != NULL && strcmp(path, "/tmp") == 0;
+        free(path);
+    }
+    return found;
+}
+
 static const char *apply_all(const struct frame *frame) {
     const char *wrong = NULL;
     char *before = NULL;
     size_t at = 0;
     struct field field;
     bool read_only = number_field(frame, T_CODE, 0) != 0;
-    if (read_only) {
+    if (read_only && !has_own_tmp(frame)) {
         mounts_tmp_in_memory();
     }
     while (wrong == NULL && next_field(frame, &at, &field) > 0) {

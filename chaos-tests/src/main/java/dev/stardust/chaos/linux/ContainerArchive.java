@@ -33,7 +33,17 @@ public final class ContainerArchive {
      * without what follows the dot.
      */
     public static Path write(Path file, String config) throws IOException {
-        byte[] layer = layer();
+        return write(file, config, tar -> {});
+    }
+
+    /** Adds entries to the image's layer. */
+    @FunctionalInterface
+    interface MoreFiles {
+        void addTo(TarArchiveOutputStream layer) throws IOException;
+    }
+
+    static Path write(Path file, String config, MoreFiles more) throws IOException {
+        byte[] layer = layer(more);
         ObjectMapper json = new ObjectMapper();
         ObjectNode all = json.createObjectNode().put("os", "linux").put("architecture", "amd64");
         all.set("config", json.readTree(config));
@@ -58,7 +68,7 @@ public final class ContainerArchive {
         return file;
     }
 
-    private static byte[] layer() throws IOException {
+    private static byte[] layer(MoreFiles more) throws IOException {
         ByteArrayOutputStream layer = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(layer)) {
             for (String folder : FOLDERS.split(" ")) {
@@ -76,6 +86,7 @@ public final class ContainerArchive {
             }
             put(tar, "etc/passwd", TEXT, text("root:x:0:0::/root:/bin/sh\nann:x:1000:1000::/srv:/bin/sh\n"));
             put(tar, "etc/group", TEXT, text("root:x:0:\nann:x:1000:\n"));
+            more.addTo(tar);
         }
         return layer.toByteArray();
     }

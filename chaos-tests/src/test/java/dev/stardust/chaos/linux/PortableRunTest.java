@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,6 +18,9 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.apache.commons.compress.archivers.tar.TarConstants;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -132,6 +136,21 @@ class PortableRunTest {
         pair.remove("pages");
     }
 
+    private static void addFilesInTmp(TarArchiveOutputStream layer) throws IOException {
+        byte[] text = "seed\n".getBytes(StandardCharsets.UTF_8);
+        TarArchiveEntry file = new TarArchiveEntry("tmp/seed/file");
+        file.setMode(0100640);
+        file.setUserId(1000);
+        file.setSize(text.length);
+        layer.putArchiveEntry(file);
+        layer.write(text);
+        layer.closeArchiveEntry();
+        TarArchiveEntry link = new TarArchiveEntry("tmp/seed/link", TarConstants.LF_SYMLINK);
+        link.setLinkName("file");
+        layer.putArchiveEntry(link);
+        layer.closeArchiveEntry();
+    }
+
     @Test
     void aContainersImageRunsWithWhatItIsGivenAsContainerToolsDoAndGoesByItself(@TempDir Path folder) throws Exception {
         pair.cli()
@@ -145,7 +164,8 @@ class PortableRunTest {
                                         """
                                         {"Entrypoint": ["/bin/busybox", "sh", "-c"], "Cmd": ["echo the image's own"],
                                          "WorkingDir": "/srv/made", "StopSignal": "SIGUSR1"}
-                                        """)
+                                        """,
+                                        PortableRunTest::addFilesInTmp)
                                 .toString())
                 .ok();
         String look =
@@ -153,6 +173,7 @@ class PortableRunTest {
                 hostname; pwd; grep -c -e '10.1.2.3 db' -e '%s other' /etc/hosts; cat /etc/resolv.conf
                 df -m /tmp/fast | tail -n 1 | tr -s ' ' | cut -d ' ' -f 2; touch /x 2>/dev/null || echo read-only
                 df /tmp /tmp/in/volume | tail -n 2 | cut -c 1-5
+                echo added >>/tmp/seed/link; cat /tmp/seed/file; busybox stat -c '%%a %%u %%F' /tmp/seed/file /tmp/seed/link
                 df -m / | tail -n 1 | tr -s ' ' | cut -d ' ' -f 2
                 """
                         .formatted(PortableNodes.GUEST_ADDRESS);
@@ -170,7 +191,10 @@ class PortableRunTest {
                                 + " eval '" + look.replace("'", "'\\''") + "'")
                 .ok()
                 .out();
-        assertTrue(said.startsWith("other\n/srv/made\n2\nnameserver 9.9.9.9\n3\nread-only\ntmpfs\n/dev/\n30"), said);
+        assertTrue(
+                said.startsWith("other\n/srv/made\n2\nnameserver 9.9.9.9\n3\nread-only\ntmpfs\n/dev/\n"
+                        + "seed\nadded\n640 1000 regular file\n777 0 symbolic link\n30"),
+                said);
         pair.cli().run("volume", "rm", "below-tmp").ok();
         assertEquals(
                 "passing\n",
