@@ -203,12 +203,19 @@ class PortableRunTest {
                                 "--rm",
                                 "--name=passing",
                                 "--label=team=a b",
+                                "--user=ann",
+                                "--env=A=b",
                                 "box",
                                 "trap 'exit 3' USR1; echo up; while :; do /bin/busybox sleep 1; done")
                         .ok()
                         .out());
         LocalCluster.await(
                 "it works", PortableNodes.LIMIT_MS, () -> pair.log("passing").contains("up"));
+        // Unlike in Docker, exec inherits only the environment: scripts rely on root and its home directory.
+        String identity = "id -un; pwd; echo $A";
+        assertEquals(
+                "root\n/root\nb\n",
+                pair.cli().run("exec", "passing", "sh", "-c", identity).ok().out());
         assertEquals(
                 "passing\n",
                 pair.cli().run("ps", "-q", "--filter", "label=team=a b").ok().out());

@@ -17,6 +17,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Runs a command in a VM's guest, by the agent there.",
+            "It gets the VM's environment. It runs as root in root's home directory unless -u or -w is given.",
             "Its exit code is the command's (128 and the signal if one ended it), 127 if there is no such command, 126 if it"
                     + " cannot be run, 125 if anything else went wrong."
         })
