@@ -309,7 +309,7 @@ final class DeploymentRoutes {
                                     deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);
                             if (resizes.stream()
                                     .anyMatch(resize -> resize.to() != null)) { // An older node would ignore it.
-                                picture.requireLevel(HostEntry.ROLLOUT_LEVEL);
+                                picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
                             }
                             return new Resolved(picture, entries, resizes);
                         },
@@ -318,7 +318,7 @@ final class DeploymentRoutes {
 
     /** Has VMs that are run alone started, or made anew. */
     CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
-        if (!options.back() || !picture.allHaveLevel(HostEntry.ROLLOUT_LEVEL)) {
+        if (!options.back() || !picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
             return start("", new Resolved(picture, wanted), options, job);
         }
         return CompletableFuture.supplyAsync(

@@ -96,7 +96,7 @@ final class GuestRoutes {
     }
 
     private CompletionStage<Log> seekLog(String vm, long sinceMs) {
-        node.get().catalog().now().requireLevel(HostEntry.IDENTITY_LEVEL); // An older host would ignore the time.
+        node.get().catalog().now().requireLevel(HostEntry.VM_TRACKING_LEVEL); // An older host would ignore the time.
         return node.get()
                 .<LogPart>askHostOf(
                         vm,

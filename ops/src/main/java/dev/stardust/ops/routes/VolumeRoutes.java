@@ -76,7 +76,7 @@ final class VolumeRoutes {
             requireTakesVolumes(picture, host);
             if (replicated) {
                 picture.requireLevel(
-                        HostEntry.IDENTITY_LEVEL); // An older node drops the field when it rewrites the entry.
+                        HostEntry.VM_TRACKING_LEVEL); // An older node drops the field when it rewrites the entry.
             }
             VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null);
             return new Change<>(

@@ -190,7 +190,7 @@ public final class DeploymentPlan {
         String id = null;
         if (before != null) {
             id = before.spec().id();
-        } else if (picture.allHaveLevel(HostEntry.IDENTITY_LEVEL)) {
+        } else if (picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
             id = UUID.randomUUID().toString().replace("-", "");
         }
         return wanted.with(wanted.spec().withId(id));
@@ -315,7 +315,7 @@ public final class DeploymentPlan {
 
     /** Returns the work that follows this plan's transaction, which clients follow by {@code id}. */
     Rollout rollout(String id) {
-        boolean stored = options.revision() != null && picture.allHaveLevel(HostEntry.ROLLOUT_LEVEL);
+        boolean stored = options.revision() != null && picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL);
         return new Rollout(
                 deployment,
                 new RolloutEntry(

@@ -87,7 +87,7 @@ final class SnapshotRetention {
     static Change<String> protect(Picture picture, String name, boolean protect) {
         SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
         if (protect) {
-            picture.requireLevel(HostEntry.IDENTITY_LEVEL);
+            picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
         }
         return new Change<>(
                 List.of(picture.unchanged(Kind.SNAPSHOTS, name)),

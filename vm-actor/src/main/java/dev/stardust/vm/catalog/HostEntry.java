@@ -41,14 +41,11 @@ public record HostEntry(
     /** Of nodes that also know full disks, kernels that came in bundles, and guests that run ahead of a migration's commit. */
     public static final int HANDOVER_LEVEL = 2;
 
-    /** Of nodes that also keep the ids of VMs and the protection of snapshots. */
-    public static final int IDENTITY_LEVEL = 3;
-
-    /** Of nodes that also resume rollouts and grow disks. It came with the same release as {@link #IDENTITY_LEVEL}. */
-    public static final int ROLLOUT_LEVEL = IDENTITY_LEVEL;
+    /** Of nodes that also track the id and revision of each VM, protect snapshots, resume rollouts and grow disks. */
+    public static final int VM_TRACKING_LEVEL = 3;
 
     /** Of this version. */
-    public static final int LEVEL = IDENTITY_LEVEL;
+    public static final int LEVEL = VM_TRACKING_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
