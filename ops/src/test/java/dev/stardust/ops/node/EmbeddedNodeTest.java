@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
@@ -24,6 +25,8 @@ import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.VmEntry;
@@ -31,6 +34,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -57,13 +61,29 @@ class EmbeddedNodeTest {
 
     private static EmbeddedNode one;
     private static EmbeddedNode two;
+    private static VmReply firstReplyAfterJoin;
 
     @BeforeAll
     static void startNodes() throws Exception {
         one = start("one");
         two = start("two");
         await(one.ask(Nodes.INIT, null));
-        await(two.join(one));
+        CompletionStage<VmReply> asked = two.join(one).thenCompose(joined -> two.service()
+                .member()
+                .hostDesk()
+                .tell(
+                        idOf(two),
+                        "absent",
+                        Duration.ofSeconds(LIMIT_S),
+                        told -> new HostActor.Act("absent", HostActor.Verb.START, told)));
+        firstReplyAfterJoin = await(asked);
+    }
+
+    /** A host that has not read its inventory refuses every start as "still starting". */
+    @Test
+    @Order(1)
+    void aHostAcceptsStartsAsSoonAsItsJoinReturns() {
+        assertEquals(ErrorCode.NOT_FOUND, firstReplyAfterJoin.code(), firstReplyAfterJoin::toString);
     }
 
     @AfterAll

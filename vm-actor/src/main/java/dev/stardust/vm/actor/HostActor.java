@@ -470,6 +470,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 discarded.add(discard(discard.vm()).toCompletableFuture());
             }
         }
+        ready = discarded.isEmpty(); // A start may be the next message, when a host has just joined.
         getContext()
                 .pipeToSelf(
                         CompletableFuture.allOf(discarded.toArray(CompletableFuture[]::new)),
