@@ -344,6 +344,9 @@ final class Deployment {
                             if (failure != null) {
                                 return unanswered(picture, failure);
                             }
+                            if (reply.disks() != null) {
+                                return notResized(reply);
+                            }
                             if (reply.ok() || reply.code() == ErrorCode.INTERNAL) {
                                 return confirmed(picture, reply); // The host has the spec, also if the start failed.
                             }
@@ -369,6 +372,33 @@ final class Deployment {
                     due && !back && step.change().freshDisk(),
                     due && step.change().differences().contains(DeploymentPlan.RESTART),
                     told);
+        }
+
+        /** Starts the VM on the disks that it has, unless a rollback is about to. The step fails, unless it is the rollback. */
+        private CompletionStage<VmReply> notResized(VmReply failed) {
+            CompletionStage<Void> kept = write(
+                    "keeping the disks of " + step.vm(), picture -> rollout.keepDisks(picture, step, failed.disks()));
+            if (!back
+                    && rollout.update() != null
+                    && rollout.update().rollback()
+                    && step.change().kind() == VmChange.Kind.RESTART) {
+                return kept.thenApply(written -> failed);
+            }
+            return kept.thenCompose(written -> where(step, picture -> ask(
+                            step,
+                            picture,
+                            told -> new HostActor.RunAs(
+                                    step.vm(), picture.vms().get(step.vm()).spec(), false, told))
+                    .thenCompose(reply -> {
+                        if (back) {
+                            return confirmed(picture, reply);
+                        }
+                        String outcome = reply.ok()
+                                ? "; the VM was started without the resize"
+                                : "; the VM did not start without the resize either: " + reply.message();
+                        return CompletableFuture.completedStage(
+                                VmReply.failed(step.vm(), ErrorCode.REFUSED, failed.message() + outcome));
+                    })));
         }
 
         private CompletionStage<VmReply> unanswered(Picture asked, Throwable failure) {

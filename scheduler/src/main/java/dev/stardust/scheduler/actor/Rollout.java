@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.RolloutEntry.Stage;
@@ -217,6 +218,16 @@ final class Rollout {
                 step.in(now)
                         .filter(VmEntry::awaitsHost)
                         .map(there -> List.of(Kind.VMS.put(step.vm(), there.confirmed())))
+                        .orElse(List.of()));
+    }
+
+    /** Records the disks that the VM has after its host could not resize one. A rollback then keeps these disks. */
+    Change<Void> keepDisks(Picture now, Step step, List<ResolvedSpec.Disk> actual) {
+        return change(
+                now,
+                step,
+                step.in(now)
+                        .map(there -> List.of(Kind.VMS.put(step.vm(), there.notResized(actual))))
                         .orElse(List.of()));
     }
 

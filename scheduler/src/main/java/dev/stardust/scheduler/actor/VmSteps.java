@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -18,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** Compares each VM of a deployment file with the VM that the cluster runs. Pure. */
 final class VmSteps {
@@ -78,7 +80,7 @@ final class VmSteps {
                     place);
         }
         requireItsFolders(wanted, before, place);
-        boolean older = SpecChange.hasOtherImages(before, wanted.spec());
+        boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);
         // What went back to a snapshot has other disks than its image's, and keeps them.
         boolean renewed = options.update() != null
                 && options.update().freshDisks()
@@ -91,6 +93,20 @@ final class VmSteps {
         return keepingDisks(before, wanted, place, older);
     }
 
+    /**
+     * A deploy by an older version made a restored VM forget its image. Only the snapshot still shows that the disk's origin is no image.
+     */
+    private boolean isOnSnapshotOfOlderVersion(VmEntry vm) {
+        Set<String> origins = vm.asMade().spec().disks().stream()
+                .filter(disk -> !disk.readOnly())
+                .map(ResolvedSpec.Disk::origin)
+                .collect(Collectors.toSet());
+        return picture.all(Kind.SNAPSHOTS).values().stream()
+                .filter(snapshot -> snapshot.spec().isSameVm(vm.spec()))
+                .flatMap(snapshot -> snapshot.spec().disks().stream())
+                .anyMatch(disk -> disk.image() == null && origins.contains(disk.manifest()));
+    }
+
     private Step keepingDisks(VmEntry before, VmEntry wanted, Placement place, boolean older) {
         VmEntry target = target(before, wanted);
         boolean restored = before.first() != null;
@@ -101,11 +117,11 @@ final class VmSteps {
         if (before.awaitsHost()) {
             differences.addAll(before.revision().pending());
         }
-        ResolvedSpec grown = grown(before.spec(), wanted.spec());
+        ResolvedSpec grown = grown(before.spec(), wanted.spec(), restored);
         if (!grown.equals(before.spec())) {
             differences.add(SpecChange.DISK_SIZE);
         }
-        target = target.with(grown(target.spec(), wanted.spec()));
+        target = target.with(grown(target.spec(), wanted.spec(), false));
         if (differences.isEmpty() && !before.awaitsHost()) {
             return same(before, (restored ? target.restoredAs(before.spec()) : target).at(before.at()), place, older);
         }
@@ -143,12 +159,19 @@ final class VmSteps {
     }
 
     /** Returns {@code has} with each disk enlarged that is larger in the file. */
-    private ResolvedSpec grown(ResolvedSpec has, ResolvedSpec wanted) {
+    private ResolvedSpec grown(ResolvedSpec has, ResolvedSpec wanted, boolean restored) {
         List<ResolvedSpec.Disk> disks = new ArrayList<>(has.disks());
         for (int i = 0; i < disks.size(); i++) {
             String larger = resize(has, wanted, i).map(DiskResize::to).orElse(null);
             if (larger != null) {
-                disks.set(i, disks.get(i).savedAs(larger));
+                // The origin must stay the same even if it is no image: a host discards a disk whose origin changes.
+                ResolvedSpec.Disk disk = disks.get(i);
+                disks.set(
+                        i,
+                        restored && disk.image() == null
+                                ? new ResolvedSpec.Disk(
+                                        larger, disk.readOnly(), disk.limit(), disk.origin(), null, true)
+                                : disk.savedAs(larger));
             }
         }
         return has.withSystem(disks, has.linux(), has.workload());

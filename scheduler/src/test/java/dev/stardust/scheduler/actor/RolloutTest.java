@@ -22,6 +22,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Extras;
@@ -410,6 +411,43 @@ final class RolloutTest {
         commit(rollout.takeBack(now(), rollout.steps().get(0), true));
         assertEquals(64, vm("v-1").spec().memoryMib());
         assertEquals(List.of(larger), vm("v-1").spec().disks());
+    }
+
+    @Test
+    void aVmThatAnOlderVersionRestoredKeepsItsImageWhenItsDiskGrows() throws Exception {
+        String text = file("update: {}", 1, 64);
+        complete(begin(text));
+        ResolvedSpec onHost = vm("v-1").spec().withSystem(List.of(new Disk("content", false, null)), null, null);
+        write(Kind.VMS.put("v-1", vm("v-1").restoredAs(onHost)));
+        resizes = List.of(new DiskResize("content", 10, "image", 20, "larger"));
+        assertEquals(List.of("restart[diskSize]"), changes(text));
+        Rollout rollout = begin(text);
+        update(rollout, 0);
+        assertEquals(List.of("same[]"), changes(text));
+
+        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        complete(begin(file("update: {}", 1, 128)));
+        assertEquals(List.of("same[]"), changes(file("update: {}", 1, 128)));
+        assertEquals("larger", vm("v-1").spec().disks().get(0).manifest());
+        assertFalse(SpecChange.hasOtherImages(onHost, vm("v-1").spec()), "its host would discard the disk");
+        restore(snapshot(null));
+        assertEquals(
+                List.of(new Disk("content", false, null, "image")),
+                vm("v-1").spec().disks());
+    }
+
+    @Test
+    void aVmThatAnOlderVersionRestoredAndThenDeployedIsKnownByItsSnapshot() throws Exception {
+        String text = file("", 1, 64);
+        complete(begin(text));
+        ResolvedSpec saved = vm("v-1").spec().withSystem(List.of(new Disk("content", false, null)), null, null);
+        write(Kind.VMS.put("v-1", vm("v-1").with(saved)));
+        assertEquals(List.of("same[] older image"), changes(text));
+        write(Kind.SNAPSHOTS.put("s", new SnapshotEntry(saved, "", null, null, 0, 0)));
+        resizes = List.of(new DiskResize("content", 10, "image", 20, "larger"));
+        assertEquals(List.of("restart[diskSize]"), changes(text));
+        complete(begin(text));
+        assertEquals(List.of("same[]"), changes(text));
     }
 
     @Test

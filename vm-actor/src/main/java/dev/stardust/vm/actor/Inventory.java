@@ -110,14 +110,19 @@ public final class Inventory {
                     && picture.find(Kind.VMS, vm)
                             .filter(entry -> !entry.spec().isSameVm(record.spec()))
                             .isPresent();
-            if (record.state() == VmState.INCOMING
-                    || (!namesake && new Placement(self, record.epoch()).equals(known))) {
+            if (record.state() == VmState.INCOMING) {
+                return;
+            }
+            if (!namesake && new Placement(self, record.epoch()).equals(known)) {
+                adoptDisks(record, picture, when, then);
                 return;
             }
             if (isOwn(self, record, picture)) {
                 then.add(Kind.PLACEMENTS.put(vm, new Placement(self, record.epoch())));
                 if (known == null || namesake || known.epoch() > record.epoch()) {
                     then.add(Kind.VMS.put(vm, new VmEntry(record.spec(), "", "", null, null)));
+                } else {
+                    adoptDisks(record, picture, when, then);
                 }
                 record.spec()
                         .extras()
@@ -137,6 +142,17 @@ public final class Inventory {
             }
         });
         return new Change<>(when, then, null);
+    }
+
+    /** With the disks of an old entry, the next boot would try to shrink a disk, and the next deploy could discard one. */
+    private static void adoptDisks(VmRecord record, Picture picture, List<Compare> when, List<Op> then) {
+        picture.find(Kind.VMS, record.name()).ifPresent(entry -> {
+            VmEntry adopted = entry.adoptingDisksOf(record.spec());
+            if (!adopted.spec().equals(entry.spec())) {
+                when.add(picture.unchanged(Kind.VMS, record.name()));
+                then.add(Kind.VMS.put(record.name(), adopted));
+            }
+        });
     }
 
     private static boolean isOwn(String self, VmRecord record, Picture picture) {

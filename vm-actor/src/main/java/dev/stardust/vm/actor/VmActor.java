@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
@@ -46,6 +45,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private final VmRevival revival;
     private final ActorRef<HostActor.Command> parent;
     private VmRecord record;
+    private ResolvedSpec previous; // The spec before the last change.
     private VmState state;
     private long sinceMs = System.currentTimeMillis();
     private RemoteMachine machine;
@@ -97,6 +97,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         this.revival = new VmRevival(host.care());
         this.parent = parent;
         this.record = record;
+        this.previous = record.spec();
         this.state = state;
         this.machine = machine;
     }
@@ -140,6 +141,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .onMessage(ShutDownLasts.class, this::onShutDownLasts)
                 .onMessage(Happened.class, m -> m.life() == life ? apply(m.event(), reply -> {}) : this)
                 .onMessage(Unrestored.class, this::onUnrestored)
+                .onMessage(VmCommand.NotResized.class, m -> state == VmState.STARTING ? onNotResized(m) : this)
                 .onMessage(Deleted.class, this::onDeleted)
                 .onMessage(RunsFor.class, this::onRunsFor)
                 .onMessage(StayDown.class, this::onStayDown)
@@ -239,11 +241,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         boolean staysDown =
                 message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.RemoveRequested;
         if (staysDown && afterwards != null) {
-            RunAs vain = afterwards;
+            afterwards.refuse("was ended meanwhile");
             afterwards = null;
-            vain.reply()
-                    .accept(VmReply.failed(
-                            record.name(), ErrorCode.CONFLICT, "VM " + record.name() + " was ended meanwhile"));
         }
         return apply(message.event(), message.reply());
     }
@@ -263,11 +262,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             afterwards = m;
             return state == VmState.RUNNING ? endForRestart() : this;
         } else {
-            m.reply()
-                    .accept(VmReply.failed(
-                            record.name(),
-                            ErrorCode.CONFLICT,
-                            "VM " + record.name() + " is " + state.label() + ": it cannot be changed now"));
+            m.refuse("is " + state.label() + ": it cannot be changed now");
         }
         return this;
     }
@@ -290,6 +285,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         }
         ran &= !disks;
         refills = m.freshDisks();
+        previous = record.spec();
         record = record.madeOf(disks ? wanted : wanted.onDisksOf(record.spec()));
         return apply(new VmEvent.StartRequested(), m.reply());
     }
@@ -523,11 +519,16 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .pipeToSelf(
                         written.thenCombine(begun, (saved, made) -> made).thenCompose(made -> host.boot(made)
                                 .thenApply(machine -> new Booted(machine, made.spec()))),
-                        (made, failure) -> failure == null
-                                ? made
-                                : Causes.of(failure) instanceof StateRefusedException
-                                        ? new Unrestored(Causes.text(failure), now)
-                                        : new Happened(VmWords.notStarted(failure), now));
+                        (made, failure) -> failure == null ? made : VmCommand.notBooted(failure, now));
+    }
+
+    /** The record and the reply name the disks as they are, so that the VM can start without the resize. */
+    private Behavior<VmCommand> onNotResized(VmCommand.NotResized m) {
+        ResolvedSpec actual = m.failure().actual(record.spec(), previous);
+        record = record.madeOf(actual);
+        Consumer<VmReply> asked = takeWaiting();
+        waiting = reply -> asked.accept(reply.withDisksOf(actual));
+        return apply(new VmEvent.StartFailed(m.failure().getMessage()), reply -> {});
     }
 
     /** What cannot go on where it was saved starts anew, if it can. */

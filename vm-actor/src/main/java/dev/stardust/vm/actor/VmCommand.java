@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -23,6 +25,11 @@ sealed interface VmCommand {
         VmEvent ending(ResolvedSpec now) {
             boolean keeps = !freshDisks || now.extras().mounts();
             return keeps ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
+        }
+
+        /** Fails the request with a conflict. */
+        void refuse(String why) {
+            reply.accept(VmReply.failed(spec.name(), ErrorCode.CONFLICT, "VM " + spec.name() + " " + why));
         }
     }
 
@@ -55,6 +62,21 @@ sealed interface VmCommand {
 
     /** The memory that it was to go on from is of no use on this host. */
     record Unrestored(String why, int life) implements VmCommand {}
+
+    /** The start failed because a disk could not be resized. */
+    record NotResized(DiskResizeException failure) implements VmCommand {}
+
+    /** Returns the command that reports a failed boot. */
+    static VmCommand notBooted(Throwable failure, int life) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof DiskResizeException e) {
+                return new NotResized(e);
+            }
+        }
+        return Causes.of(failure) instanceof StateRefusedException
+                ? new Unrestored(Causes.text(failure), life)
+                : new Happened(VmWords.notStarted(failure), life);
+    }
 
     record Deleted(Throwable failure) implements VmCommand {}
 

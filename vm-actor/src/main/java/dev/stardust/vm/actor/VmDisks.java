@@ -69,8 +69,8 @@ public final class VmDisks {
     List<DiskFiles> of(ResolvedSpec spec, Path folder) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
-            if (spec.base() == null && !disk.readOnly()) {
-                rebase(spec.name(), folder, disks.size(), ChunkId.ofHex(disk.manifest()));
+            if (spec.base() == null) {
+                rebase(spec, folder, disks.size());
             }
             disks.add(disk(spec.name(), folder, serial(disks.size()), disk));
         }
@@ -81,17 +81,28 @@ public final class VmDisks {
     }
 
     /** Moves a written disk onto the manifest that its spec names now. This is how a disk grows. */
-    private void rebase(String vm, Path folder, int disk, ChunkId root) throws IOException {
-        DiskLayers layers = layers(folder, disk);
-        if (Files.exists(layers.delta())
-                && Files.exists(layers.extents())
-                && !ExtentMap.open(layers.extents()).manifest().equals(root)) {
-            try {
-                DiskRebase.onto(layers, root, chunks, store);
-            } catch (IOException e) {
-                throw new IOException("cannot resize disk " + disk + " of VM " + vm + ": " + e.getMessage(), e);
-            }
+    private void rebase(ResolvedSpec spec, Path folder, int disk) throws IOException {
+        String wanted = spec.disks().get(disk).manifest();
+        if (manifestInUse(spec, folder, disk).equals(wanted)) {
+            return;
         }
+        try {
+            DiskRebase.onto(layers(folder, disk), ChunkId.ofHex(wanted), chunks, store);
+        } catch (IOException e) {
+            List<String> manifests = new ArrayList<>();
+            for (int i = 0; i < spec.disks().size(); i++) {
+                manifests.add(manifestInUse(spec, folder, i));
+            }
+            throw new DiskResizeException(spec.name(), disk, manifests, e);
+        }
+    }
+
+    /** Returns the manifest below the writes to a disk, or the manifest of the spec if the disk has no writes. */
+    private static String manifestInUse(ResolvedSpec spec, Path folder, int disk) throws IOException {
+        DiskLayers layers = layers(folder, disk);
+        return !spec.disks().get(disk).readOnly() && Files.exists(layers.delta()) && Files.exists(layers.extents())
+                ? ExtentMap.open(layers.extents()).manifest().hex()
+                : spec.disks().get(disk).manifest();
     }
 
     /**

@@ -1,8 +1,6 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
@@ -20,7 +18,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Collectors;
 
 /**
  * A VM's spec whose names have been looked up: what an image's name means later does not change a VM that is there.
@@ -188,10 +185,17 @@ public record ResolvedSpec(
      * @param limit how much it may read and write
      * @param image the manifest of its image, where the disk is larger than the image or comes from a snapshot; else null
      * @param wanted the manifest that it was to start as, where it starts as what a first start had made of that; else null
+     * @param imageUnknown true if {@code image} names a snapshot that an older version restored, and not an image; else null
      */
-    public record Disk(String manifest, boolean readOnly, DiskLimit limit, String image, String wanted) {
+    public record Disk(
+            String manifest, boolean readOnly, DiskLimit limit, String image, String wanted, Boolean imageUnknown) {
         public Disk {
             limit = limit == null ? DiskLimit.NONE : limit;
+        }
+
+        /** A disk whose image is known. */
+        public Disk(String manifest, boolean readOnly, DiskLimit limit, String image, String wanted) {
+            this(manifest, readOnly, limit, image, wanted, null);
         }
 
         /** One that starts as it was to. */
@@ -211,7 +215,12 @@ public record ResolvedSpec(
 
         /** Returns this disk as a snapshot holds it: with that content, and still naming the image that it came from. */
         public Disk savedAs(String content) {
-            return new Disk(content, readOnly, limit, origin());
+            return new Disk(content, readOnly, limit, origin(), null, imageUnknown);
+        }
+
+        /** Returns a disk with the settings of this disk and the content of {@code other}. */
+        Disk withContentOf(Disk other) {
+            return new Disk(other.manifest, readOnly, limit, other.image, null, other.imageUnknown);
         }
 
         /** The manifest of what it was made of. */
@@ -221,12 +230,12 @@ public record ResolvedSpec(
 
         /** The same as it was asked for. */
         Disk asWanted() {
-            return wanted == null ? this : new Disk(wanted, readOnly, limit, image);
+            return wanted == null ? this : new Disk(wanted, readOnly, limit, image, null, imageUnknown);
         }
 
         /** The same that starts as something that was made of it. */
         private Disk startingAs(String other) {
-            return other.equals(manifest) ? this : new Disk(other, readOnly, limit, image, manifest);
+            return other.equals(manifest) ? this : new Disk(other, readOnly, limit, image, manifest, imageUnknown);
         }
     }
 
@@ -519,14 +528,7 @@ public record ResolvedSpec(
      * @throws ClusterException REFUSED that says why
      */
     public void requireSavable() {
-        if (boot.protocol() == BootSpec.Protocol.BIOS) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + name
-                            + " was started by a BIOS, and the state of such a VM can be neither saved nor moved: start"
-                            + " its CD without 'boot: bios' (--iso-boot=fast) if it is to move");
-        }
-        requireNoFolders();
+        SaveRestrictions.requireSavable(this);
     }
 
     /**
@@ -535,13 +537,7 @@ public record ResolvedSpec(
      * @throws ClusterException REFUSED that says what
      */
     public void requireNoFolders() {
-        if (!extras.folders().isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + name + " has a folder of its host ("
-                            + extras.folders().get(0).folder()
-                            + "), which no other host has: it can be neither moved nor kept as a base or snapshot, and is packed only once it is stopped");
-        }
+        SaveRestrictions.requireNoFolders(this);
     }
 
     /**
@@ -550,14 +546,7 @@ public record ResolvedSpec(
      * @throws ClusterException REFUSED that says why
      */
     public void requireMovable() {
-        requireSavable();
-        if (!extras.volumes().isEmpty()) {
-            String names = extras.volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + name + " has volumes (" + names
-                            + "), which a base cannot have: keep it by 'snapshot create'");
-        }
+        SaveRestrictions.requireMovable(this);
     }
 
     /** The same with these folders of its host. */

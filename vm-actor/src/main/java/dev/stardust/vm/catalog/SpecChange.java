@@ -43,9 +43,7 @@ public final class SpecChange {
             } else if (i >= wanted.disks().size()) {
                 disks.add(before.disks().get(i));
             } else {
-                ResolvedSpec.Disk disk = wanted.disks().get(i);
-                ResolvedSpec.Disk had = before.disks().get(i);
-                disks.add(new ResolvedSpec.Disk(had.manifest(), disk.readOnly(), disk.limit(), had.image()));
+                disks.add(wanted.disks().get(i).withContentOf(before.disks().get(i)));
             }
         }
         boolean bothLinux = before.linux() != null && wanted.linux() != null;
@@ -82,7 +80,7 @@ public final class SpecChange {
             boolean inherited = i < has.size()
                     && has.get(i).image() == null
                     && has.get(i).manifest().equals(disk.image());
-            if (disk.image() == null || inherited) {
+            if (disk.image() == null || disk.imageUnknown() != null || inherited) {
                 disks.set(
                         i,
                         new ResolvedSpec.Disk(
@@ -117,7 +115,7 @@ public final class SpecChange {
             ResolvedSpec.Disk had = disks.get(i);
             ResolvedSpec.Disk has = now.disks().get(i);
             if (had.origin().equals(has.origin()) && !had.manifest().equals(has.manifest())) {
-                disks.set(i, had.savedAs(has.manifest()));
+                disks.set(i, had.withContentOf(has));
             }
         }
         return disks.equals(earlier.disks())

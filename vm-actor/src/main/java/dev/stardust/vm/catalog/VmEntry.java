@@ -217,6 +217,28 @@ public record VmEntry(
                 : with(SpecChange.onSameImages(first, now.asMade().spec)).restoredAs(own);
     }
 
+    /** Returns this entry after its host could not resize a disk. The VM is out of date until the next deploy. */
+    public VmEntry notResized(List<ResolvedSpec.Disk> actual) {
+        VmEntry kept = with(SpecChange.onSameImages(spec, spec.withSystem(actual, null, null)));
+        return revision == null
+                ? kept
+                : kept.running(revision.growing(null).changing(0, List.of(SpecChange.DISK_SIZE), false));
+    }
+
+    /** Returns this entry of a backup with the disks that its host has, which may have grown or been replaced since the backup. */
+    public VmEntry adoptingDisksOf(ResolvedSpec onHost) {
+        ResolvedSpec actual = onHost.asWanted();
+        ResolvedSpec own = SpecChange.keepingDisks(actual, spec.booting(), true);
+        if (awaitsHost() || manifests(own).equals(manifests(spec))) {
+            return this;
+        }
+        return asMade().restoredAs(own).running(revision == null ? null : revision.growing(null));
+    }
+
+    private static List<String> manifests(ResolvedSpec vm) {
+        return vm.disks().stream().map(ResolvedSpec.Disk::manifest).toList();
+    }
+
     /** The same as it was made. */
     public VmEntry asMade() {
         return first == null

@@ -12,6 +12,8 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -147,5 +149,36 @@ final class InventoryTest {
         }
         assertEquals("me 2", reclaimed("", new Placement("other", 1)));
         assertEquals("other 1, kept", reclaimed(Inventory.LATE, new Placement("other", 1)));
+    }
+
+    @Test
+    void aRestoredBackupAdoptsTheDisksThatAHostHasByNow() {
+        Disk image = new Disk("image", false, null);
+        VmEntry backedUp = new VmEntry(SPEC.withSystem(List.of(image), null, null), "d", "", null, null);
+        Disk onCachedBoot = new Disk("booted", false, null, null, "image");
+        assertEquals(backedUp, entryAfterReclaim(backedUp, onCachedBoot, 2));
+        for (Disk actual : List.of(image.savedAs("larger"), new Disk("newer image", false, null))) {
+            for (long epoch : List.of(1L, 2L)) {
+                VmEntry adopted = entryAfterReclaim(backedUp, actual, epoch);
+                assertEquals(List.of(actual), adopted.updated().spec().disks());
+                assertEquals(backedUp, adopted.asMade());
+            }
+        }
+    }
+
+    private static VmEntry entryAfterReclaim(VmEntry entry, Disk onHost, long knownEpoch) {
+        List<Op> backup = List.of(
+                Kind.RECLAIMS.put("me", ""),
+                Kind.VMS.put("vm", entry),
+                Kind.PLACEMENTS.put("vm", new Placement("me", knownEpoch)));
+        RegistryState state = RegistryState.EMPTY
+                .apply(1, 1, new Txn("backup", List.of(), backup))
+                .state();
+        VmRecord record = record(VmState.RUNNING, 2).madeOf(SPEC.withSystem(List.of(onHost), null, null));
+        Change<Void> change = Inventory.reclaim("me", Map.of("vm", record), Picture.of(state));
+        return Picture.of(state.apply(1, 2, new Txn("reclaim", change.when(), change.then()))
+                        .state())
+                .vms()
+                .get("vm");
     }
 }
