@@ -128,11 +128,21 @@ public final class Vms {
      *
      * @param remove true if it is removed once it has ended; else missing
      * @param id tells the VM from earlier VMs of its name; missing if an older version created the VM
+     * @param revision the revision of its deployment that it runs; missing without a deployment, or if that is unknown
+     * @param upToDate whether it runs the revision that its deployment wants; missing without a deployment
+     * @param outdated the fields in which it differs from the revision that it boots next; missing if there are none
      */
-    public record Details(@JsonUnwrapped Vm vm, @JsonUnwrapped Made made, Boolean remove, String id) {
-        /** Details without an id. */
+    public record Details(
+            @JsonUnwrapped Vm vm,
+            @JsonUnwrapped Made made,
+            Boolean remove,
+            String id,
+            Integer revision,
+            Boolean upToDate,
+            List<String> outdated) {
+        /** Details without an id or a revision. */
         public Details(Vm vm, Made made, Boolean remove) {
-            this(vm, made, remove, null);
+            this(vm, made, remove, null, null, null, null);
         }
 
         /** Of one that stays. */

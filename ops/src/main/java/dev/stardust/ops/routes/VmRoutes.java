@@ -21,11 +21,13 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.MemorySize;
 import dev.stardust.vm.spec.Rules;
@@ -97,11 +99,17 @@ final class VmRoutes {
                     picture.living().contains(host) ? look(member, host) : CompletableFuture.completedFuture(null);
             return told.thenApply(views -> {
                 Vm described = describe(member, picture, vm, views);
+                VmEntry entry = picture.vms().get(vm);
+                DeploymentStatus status =
+                        entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
                 return new Details(
                         described,
-                        made(picture, picture.vms().get(vm).spec(), described.hypervisor()),
-                        picture.vms().get(vm).passing(),
-                        picture.vms().get(vm).spec().id());
+                        made(picture, entry.spec(), described.hypervisor()),
+                        entry.passing(),
+                        entry.spec().id(),
+                        status == null ? null : status.revisionOf(picture, entry),
+                        status == null ? null : status.isUpToDate(entry),
+                        entry.outdated().isEmpty() ? null : entry.outdated());
             });
         });
     }
