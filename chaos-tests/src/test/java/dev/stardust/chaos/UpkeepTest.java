@@ -2,6 +2,7 @@ package dev.stardust.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -251,16 +252,40 @@ class UpkeepTest {
     }
 
     @Test
-    void aVmThatADrainStoppedRestartsWhenItsHostIsReady() throws Exception {
+    void aVmThatADrainStoppedRestartsWhenItsHostIsReadyOrAnotherHostCanTakeIt() throws Exception {
         operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
+        cluster.api().post("/nodes/node-3/labels", Map.of("labels", Map.of("ssd", "yes")));
+        String picky = "name: picky, image: small, restart: always, placement: {require: {ssd: 'yes'}}";
+        operator.with("deploy", file("picky", "", picky + ", args: rate_mibs=0 hb_ms=100 disk_kibs=256"))
+                .ok();
+        Path before = cluster.nodes().member("node-3").serialLog("picky");
+        LocalCluster.await("it has written", Operator.LIMIT_MS, () -> GuestLog.read(before)
+                .last()
+                .filter(beat -> beat.diskChecked() > 0)
+                .isPresent());
+        String image = GuestLog.read(before).diskSha256().orElseThrow();
+        operator.await("/vms/picky/explanation", "death", "none can take it just now");
         try {
             operator.out("drain node-3 --deadline 0s");
             operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; a restart follows");
+            operator.await("/vms/picky", "state", "stopped");
+            assertTrue(operator.out("explain picky").contains("none can take it just now"), "it still fails over");
+
+            cluster.api().post("/nodes/node-2/labels", Map.of("labels", Map.of("ssd", "yes")));
+            Path after = cluster.nodes().member("node-2").serialLog("picky");
+            LocalCluster.await("it boots on node-2", Operator.LIMIT_MS, () -> GuestLog.read(after)
+                    .diskSha256()
+                    .isPresent());
+            assertNotEquals(image, GuestLog.read(after).diskSha256().orElseThrow(), "its writes have moved too");
+            assertTrue(operator.out("inspect picky").matches("(?s).*\nrevision +1\nupToDate +true\n.*"));
+            LocalCluster.await("node-3 has removed it", Operator.LIMIT_MS, () -> Files.notExists(before));
         } finally {
             operator.out("node ready node-3");
         }
         operator.await("/vms/loyal", "state", "running");
         operator.out("rm --force loyal");
+        operator.out("deployment rm --force picky");
+        operator.out("snapshot rm picky-1");
     }
 
     @Test

@@ -59,6 +59,9 @@ final class MigrationCanceller {
                     "VM " + vm + " is still migrating: the migration could not be cancelled within " + LIMIT.toSeconds()
                             + " s. Check both hosts with 'stardust node ls', then try again");
         }
+        if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
+            return Hosts.later(POLL, this::poll);
+        }
         if (late || !(inTransit || scheduled)) {
             return CompletableFuture.completedStage(null);
         }

@@ -279,7 +279,10 @@ final class VmRoutes {
     }
 
     private CompletionStage<Named> start(String vm) {
-        return act(vm, HostActor.Verb.START, null, null);
+        return node.get().catalog().shown().thenCompose(picture -> {
+            picture.requireNotRelocating(vm);
+            return act(vm, HostActor.Verb.START, null, null);
+        });
     }
 
     private CompletionStage<Named> stop(Call<?> call, HostActor.Verb verb, Integer patienceS) {

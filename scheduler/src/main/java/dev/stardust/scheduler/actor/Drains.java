@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** On the leader: carries out the {@link DrainPlan} of each host that is drained, a few VMs at a time. */
@@ -30,14 +31,16 @@ final class Drains {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final BiConsumer<Attempt, String> move;
+    private final Consumer<Attempt> relocate;
 
     /** When each VM was last told to leave that place: one that fails lets the others go first. */
     private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
 
-    Drains(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move) {
+    Drains(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move, Consumer<Attempt> relocate) {
         this.catalog = catalog;
         this.hosts = hosts;
         this.move = move;
+        this.relocate = relocate;
     }
 
     /** Returns at once. A host that does not answer is asked again the next time. */
@@ -79,9 +82,12 @@ final class Drains {
         for (Step step : next) {
             Placement from = picture.placed(step.vm());
             triedMs.put(Map.entry(step.vm(), from), nowMs);
-            move.accept(
-                    new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch()),
-                    "since " + picture.hostName(host) + " is drained");
+            Attempt attempt = new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch());
+            if (DrainPlan.isRelocatable(picture, views.get(step.vm()))) {
+                relocate.accept(attempt);
+            } else {
+                move.accept(attempt, "since " + picture.hostName(host) + " is drained");
+            }
         }
     }
 }

@@ -20,6 +20,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -85,22 +86,26 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                     "host " + target.name() + " has " + target.freeMib() + " MiB free, VM " + name + " needs "
                             + needMib);
         }
-        String lease = "moving-" + name;
-        MoveEntry booking = new MoveEntry(attempt.id(), attempt.target(), null);
-        List<Op> book = List.of(
-                new Op.LeaseRenew(lease, BOOKED_MS),
-                new Op.Put(Kind.BOOKINGS.key(name), Kind.BOOKINGS.write(booking), lease),
-                Kind.ARRIVALS.put(
-                        name,
-                        new ArrivalEntry(
-                                attempt.epoch() + 1,
-                                "it was moved from " + picture.hostName(attempt.source()) + ", "
-                                        + (why == null ? "as somebody asked" : why))));
+        List<Op> book = new ArrayList<>(book(name, new MoveEntry(attempt.id(), attempt.target(), null)));
+        book.add(Kind.ARRIVALS.put(
+                name,
+                new ArrivalEntry(
+                        attempt.epoch() + 1,
+                        "it was moved from " + picture.hostName(attempt.source()) + ", "
+                                + (why == null ? "as somebody asked" : why))));
         return new WishPlan(
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
                 (catalog, hosts, progress) -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name)));
+    }
+
+    /** Returns the operations that reserve memory for a VM on another host for a limited time. */
+    static List<Op> book(String vm, MoveEntry booking) {
+        String lease = "moving-" + vm;
+        return List.of(
+                new Op.LeaseRenew(lease, BOOKED_MS),
+                new Op.Put(Kind.BOOKINGS.key(vm), Kind.BOOKINGS.write(booking), lease));
     }
 
     private CompletionStage<Void> begin(Catalog catalog, HostDesk hosts, VmEntry vm, Optional<ArrivalEntry> arrival) {

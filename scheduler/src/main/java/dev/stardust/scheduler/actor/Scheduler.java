@@ -162,7 +162,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
         BiConsumer<Attempt, String> move = (attempt, why) -> self.tell(new Move(attempt, why, nobody));
-        drains = new Drains(catalog, this.hosts, move);
+        drains = new Drains(catalog, this.hosts, move, attempt -> self.tell(new Relocate(attempt, events, nobody)));
         rebalancer = new Rebalancer(catalog, this.hosts, move);
     }
 

@@ -55,8 +55,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public boolean mayStart(VmRecord vm) {
-        if (vm.wasStoppedFor(StopCause.Kind.DRAIN)
-                && catalog.now().find(Kind.DRAINS, host).isPresent()) {
+        if (catalog.now().isRelocating(vm.name())
+                || (vm.wasStoppedFor(StopCause.Kind.DRAIN)
+                        && catalog.now().find(Kind.DRAINS, host).isPresent())) {
             return false;
         }
         return (!isGuarded(vm) || fence.allows()) && !catalog.now().mayRunAhead(vm.name());
@@ -81,13 +82,17 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
                             + " may run on the target of its migration: wait for that host, or switch it off and 'stardust node rm --force' it");
         }
         if (!isGuarded(vm)) {
+            now.requireNotRelocating(vm.name());
             return null;
         }
-        return () -> (fence.isArmed() ? catalog.current() : CompletableFuture.completedStage(catalog.now()))
+        return () -> (fence.isArmed() || now.find(Kind.DRAINS, host).isPresent()
+                        ? catalog.current()
+                        : CompletableFuture.completedStage(catalog.now()))
                 .thenAccept(picture -> {
                     if (!picture.isAt(vm.name(), host, vm.epoch())) {
                         throw elsewhere(vm);
                     }
+                    picture.requireNotRelocating(vm.name());
                 });
     }
 

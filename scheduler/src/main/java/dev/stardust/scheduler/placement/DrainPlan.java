@@ -6,6 +6,7 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +20,7 @@ public final class DrainPlan {
     public enum Fate {
         /** It is on its way. */
         MOVING,
-        /** It is to move. */
+        /** It is to move: by a migration if it runs, else with a copy of its disks. */
         QUEUED,
         /** It is shut down. */
         STOPS,
@@ -62,7 +63,8 @@ public final class DrainPlan {
             if (decision instanceof Decision.Placed placed) {
                 steps.add(new Step(placed.demand().vm(), Fate.QUEUED, placed.hostId(), ""));
             } else if (decision instanceof Decision.Refused refused) {
-                steps.add(new Step(refused.demand().vm(), Fate.STAYS, "", refused.message()));
+                String vm = refused.demand().vm();
+                steps.add(new Step(vm, rests(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", refused.message()));
             }
         }
         return steps;
@@ -73,8 +75,11 @@ public final class DrainPlan {
         if (picture.goingTo(vm).isPresent()) {
             return picture.goingTo(vm).map(to -> new Step(vm, Fate.MOVING, to, ""));
         }
-        if (view != null && view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)) {
-            return Optional.of(new Step(vm, Fate.RESTS, "", "it is " + view.state() + ", and only VMs that run move"));
+        if (view != null && rests(view)) {
+            return isRelocatable(picture, view)
+                    ? Optional.empty()
+                    : Optional.of(
+                            new Step(vm, Fate.RESTS, "", "it is " + view.state() + ", and only VMs that run move"));
         }
         if (view == null || !view.in(VmState.RUNNING)) {
             return Optional.of(new Step(
@@ -92,7 +97,17 @@ public final class DrainPlan {
     }
 
     private static Demand demand(Picture picture, VmView view) {
+        VmEntry vm = picture.vms().get(view.name());
         return Demand.of(
-                picture, picture.vms().get(view.name()), view.hypervisor().split("/", 2)[0]);
+                picture, vm, rests(view) ? vm.spec().needs() : view.hypervisor().split("/", 2)[0]);
+    }
+
+    private static boolean rests(VmView view) {
+        return view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
+    }
+
+    /** Whether a VM is stopped, waits for a restart by its policy, and may run on another host. */
+    public static boolean isRelocatable(Picture picture, VmView view) {
+        return rests(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
     }
 }

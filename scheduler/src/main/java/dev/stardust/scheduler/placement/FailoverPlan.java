@@ -110,14 +110,9 @@ public final class FailoverPlan {
         if (picture.goingTo(vm).filter(picture.living()::contains).isPresent() || picture.mayRunAhead(vm)) {
             return waits(vm, from, "its migration has yet to be called off");
         }
-        for (VolumeMount volume : entry.spec().extras().volumes()) {
-            if (picture.usersOf(volume.name()).size() > 1) {
-                return waits(vm, from, "other VMs have its volume " + volume.name() + " too");
-            }
-            if (volume.replicated() != null
-                    && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
-                return waits(vm, from, "its volume " + volume.name() + " has no copy yet");
-            }
+        Optional<String> bound = volumeObstacle(picture, entry);
+        if (bound.isPresent()) {
+            return waits(vm, from, bound.get());
         }
         String died = "its host " + picture.hostName(from.host()) + " died; it began anew from ";
         if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
@@ -147,6 +142,32 @@ public final class FailoverPlan {
                 "",
                 entry.back(onCopies(kept.back(latest), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
+    }
+
+    private static Optional<String> volumeObstacle(Picture picture, VmEntry entry) {
+        for (VolumeMount volume : entry.spec().extras().volumes()) {
+            if (picture.usersOf(volume.name()).size() > 1) {
+                return Optional.of("other VMs have its volume " + volume.name() + " too");
+            }
+            if (volume.replicated() != null
+                    && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
+                return Optional.of("its volume " + volume.name() + " has no copy yet");
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Whether another host may start a stopped VM from a copy of its disks. */
+    static boolean canMoveStopped(Picture picture, String vm) {
+        return picture.find(Kind.VMS, vm)
+                .filter(entry ->
+                        entry.failsOver() && volumeObstacle(picture, entry).isEmpty())
+                .isPresent();
+    }
+
+    /** Returns the entry with which another host boots a VM from the disks that were {@code saved} while it was stopped. */
+    public static VmEntry onSavedDisks(VmEntry entry, ResolvedSpec saved) {
+        return entry.back(onCopies(saved.booting(), entry), "").at(entry.at());
     }
 
     /** Returns the snapshot that a VM restarts from if its host dies; empty if it has none or does not restart from one. */
@@ -194,27 +215,33 @@ public final class FailoverPlan {
         List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
         List<Op> then = new ArrayList<>();
         for (Step step : going) {
-            String vm = step.vm();
-            String dead = step.from().host();
-            Placement next = new Placement(step.to(), step.from().epoch() + 1);
-            when.add(picture.unchanged(Kind.ALIVE, dead));
-            when.add(picture.unchanged(Kind.FENCED, dead));
-            Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.GUARDS).forEach(kind -> when.add(picture.unchanged(kind, vm)));
-            then.addAll(List.of(
-                    Kind.VMS.put(vm, step.entry().confirmed()),
-                    Kind.PLACEMENTS.put(vm, next),
-                    Kind.GUARDS.put(vm, new GuardEntry(next, true)),
-                    Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),
-                    Kind.MIGRATIONS.delete(vm),
-                    Kind.BOOKINGS.delete(vm),
-                    Kind.LEFT_BEHIND.put(
-                            dead + "/" + vm, Long.toString(step.from().epoch()))));
-            for (VolumeMount volume : step.entry().spec().extras().volumes()) {
-                VolumeEntry known = picture.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(dead, 0));
-                then.add(
-                        Kind.VOLUMES.put(volume.name(), known.movedTo(step.to()).sized(volume.sizeMib())));
-            }
+            when.add(picture.unchanged(Kind.ALIVE, step.from().host()));
+            when.add(picture.unchanged(Kind.FENCED, step.from().host()));
+            Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.GUARDS)
+                    .forEach(kind -> when.add(picture.unchanged(kind, step.vm())));
+            then.addAll(handOver(picture, step));
         }
         return new Change<>(when, then, going);
+    }
+
+    /** Returns the operations that give a VM to its new host, which starts it when it sees them. */
+    public static List<Op> handOver(Picture picture, Step step) {
+        String vm = step.vm();
+        String source = step.from().host();
+        Placement next = new Placement(step.to(), step.from().epoch() + 1);
+        List<Op> ops = new ArrayList<>(List.of(
+                Kind.VMS.put(vm, step.entry().confirmed()),
+                Kind.PLACEMENTS.put(vm, next),
+                Kind.GUARDS.put(vm, new GuardEntry(next, true)),
+                Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),
+                Kind.MIGRATIONS.delete(vm),
+                Kind.BOOKINGS.delete(vm),
+                Kind.LEFT_BEHIND.put(
+                        source + "/" + vm, Long.toString(step.from().epoch()))));
+        for (VolumeMount volume : step.entry().spec().extras().volumes()) {
+            VolumeEntry known = picture.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(source, 0));
+            ops.add(Kind.VOLUMES.put(volume.name(), known.movedTo(step.to()).sized(volume.sizeMib())));
+        }
+        return ops;
     }
 }

@@ -114,6 +114,13 @@ final class VmRevival {
         return vm.stoppedIn() == null && care.rules(vm).restart() != Rules.Restart.NEVER;
     }
 
+    /** A VM that a drain stopped still counts if its policy restarts it, so that another host may take it over. */
+    private boolean isToRun(VmRecord vm, VmState state) {
+        return vm.stoppedIn() == null
+                ? !state.rests() || reboots(vm) || delayMs(vm).isPresent()
+                : vm.wasStoppedFor(StopCause.Kind.DRAIN) && delayMs(vm).isPresent();
+    }
+
     /** A VM as others see it, with what is to become of it; {@code machine} may be null. */
     VmView view(VmRecord record, VmState state, long sinceMs, RemoteMachine machine, String hypervisor) {
         return new VmView(
@@ -129,8 +136,7 @@ final class VmRevival {
                 hypervisor,
                 GuestView.NONE,
                 record.exitCode(),
-                record.stoppedIn() == null
-                        && (!state.rests() || reboots(record) || delayMs(record).isPresent()),
+                isToRun(record, state),
                 record.restarts(),
                 record.spec().id());
     }

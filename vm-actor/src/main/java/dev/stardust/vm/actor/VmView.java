@@ -12,7 +12,7 @@ import java.util.Arrays;
  * @param hypervisor what runs it, like "qemu/tcg", empty when no worker holds it
  * @param guest what is known of its guest
  * @param exitCode what the command returned that it was there for, null while that is not known
- * @param toRun whether it runs, or will by itself, and nobody has asked for its end
+ * @param toRun whether it runs, or will by itself, and nothing but a drain has stopped it
  * @param restarts how often in a row it was started by its rules
  * @param id the VM's id; null if it has none, or an older node reports it
  */

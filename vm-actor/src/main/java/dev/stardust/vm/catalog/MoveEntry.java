@@ -9,6 +9,9 @@ package dev.stardust.vm.catalog;
  * @param state of a migration, null of a booking
  */
 public record MoveEntry(String attempt, String target, String state) {
+    /** Starts the attempt of a booking for a VM that moves while it is stopped. */
+    public static final String RELOCATION = "relocation-";
+
     boolean open() {
         return "open".equals(state);
     }

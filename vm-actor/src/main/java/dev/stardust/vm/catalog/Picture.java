@@ -303,6 +303,23 @@ public final class Picture {
         return booking == null || over ? Optional.empty() : Optional.of(booking.target());
     }
 
+    /** Whether a stopped VM's disks are being copied for another host. The VM must not start meanwhile. */
+    public boolean isRelocating(String vm) {
+        return find(Kind.BOOKINGS, vm)
+                .filter(booking -> booking.attempt().startsWith(MoveEntry.RELOCATION))
+                .isPresent();
+    }
+
+    /** Refuses the start of a VM while it {@link #isRelocating}. */
+    public void requireNotRelocating(String vm) {
+        if (isRelocating(vm)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot start VM " + vm + ": it is moving off its drained host. Follow it with 'stardust events -f "
+                            + vm + "'");
+        }
+    }
+
     /** Whether the target of a migration that is not committed yet may run the VM: then no other host may. */
     public boolean mayRunAhead(String vm) {
         return find(Kind.MIGRATIONS, vm)
