@@ -16,12 +16,13 @@ import java.util.concurrent.TimeUnit;
  */
 public final class KvmProof {
     private static final int LIMIT_S = 20;
+    private static final int KILL_WAIT_S = 1;
     private static final int PARTS = 3;
 
     private KvmProof() {}
 
     /**
-     * Runs that process. Blocks for a second or so, and for 20 at most.
+     * Runs that process. Blocks for about a second; the probe is killed after 20.
      *
      * @param folder where files may be put meanwhile; it is there
      * @param javaOptions of its JVM, without class path
@@ -35,11 +36,11 @@ public final class KvmProof {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(javaOptions);
         command.addAll(List.of("-cp", classPath, KvmProof.class.getName(), folder.toString()));
-        return answer(command, LIMIT_S);
+        return answer(command, folder, LIMIT_S);
     }
 
     /** What a process that prints as {@link #main} does found out, in the time that it has. */
-    static KvmSupport answer(List<String> command, int limitS) {
+    static KvmSupport answer(List<String> command, Path folder, int limitS) {
         Process process = null;
         try {
             process = new ProcessBuilder(command)
@@ -71,8 +72,22 @@ public final class KvmProof {
             return KvmSupport.none("interrupted while KVM was tried");
         } finally {
             if (process != null) {
-                process.destroyForcibly();
+                cleanUp(process, folder);
             }
+        }
+    }
+
+    /** A probe that timed out or crashed has not removed its files. */
+    private static void cleanUp(Process process, Path folder) {
+        // The wait is bounded, because a process that hangs in KVM may ignore even SIGKILL.
+        process.destroyForcibly()
+                .onExit()
+                .completeOnTimeout(process, KILL_WAIT_S, TimeUnit.SECONDS)
+                .join();
+        try {
+            KvmSupport.removeFiles(folder);
+        } catch (IOException e) {
+            // The result is valid anyway, and the next probe replaces the files.
         }
     }
 

@@ -31,7 +31,11 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     private static final Guest TEST_GUEST = new Guest("test-guest.elf", 16, "disk_read=0 rate_mibs=0", "\nready\n");
 
     /** A guest that says something when all is well. */
-    private record Guest(String kernel, int memoryMib, String arguments, String says) {}
+    private record Guest(String kernel, int memoryMib, String arguments, String says) {
+        Path logIn(Path folder) {
+            return folder.resolve(kernel + ".log");
+        }
+    }
 
     /** One of which no level is known to be lacking. */
     public KvmSupport(boolean usable, boolean linux, String why) {
@@ -69,7 +73,7 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     /** Returns why it did not go well, or nothing. */
     private static String run(Guest guest, Path folder) throws IOException {
         Path kernel = folder.resolve(guest.kernel);
-        Path log = folder.resolve(guest.kernel + ".log");
+        Path log = guest.logIn(folder);
         try (InputStream in = KvmSupport.class.getResourceAsStream("/dev/stardust/hypervisor/guest/" + guest.kernel)) {
             Files.copy(in, kernel, StandardCopyOption.REPLACE_EXISTING);
             MachineSpec spec =
@@ -82,9 +86,16 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
                 machine.destroy().toCompletableFuture().join();
             }
         } finally {
-            Files.deleteIfExists(kernel);
-            Files.deleteIfExists(log);
-            Files.deleteIfExists(new SerialLogTimes(log).file());
+            removeFiles(folder);
+        }
+    }
+
+    /** Removes the files that {@link #find} creates, and no others. */
+    static void removeFiles(Path folder) throws IOException {
+        for (Guest guest : List.of(PROBE, TEST_GUEST)) {
+            Files.deleteIfExists(folder.resolve(guest.kernel));
+            Files.deleteIfExists(guest.logIn(folder));
+            Files.deleteIfExists(new SerialLogTimes(guest.logIn(folder)).file());
         }
     }
 

@@ -4,16 +4,42 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.stardust.hypervisor.kvm.CpuTemplate;
+import dev.stardust.hypervisor.platform.SerialLogTimes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class KvmProofTest {
     private static final int LIMIT_S = 1;
 
-    private static KvmSupport answer(String script) {
-        return KvmProof.answer(List.of("sh", "-c", script), LIMIT_S);
+    @TempDir
+    Path folder;
+
+    private KvmSupport answer(String script) {
+        return KvmProof.answer(List.of("sh", "-c", script), folder, LIMIT_S);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"exec sleep 30", "kill -KILL $$"})
+    void aProbeThatHangsOrCrashesLeavesOnlyUnrelatedFiles(String script) throws IOException {
+        for (String kernel : List.of("probe.elf", "test-guest.elf")) {
+            Files.createFile(folder.resolve(kernel));
+            Files.createFile(new SerialLogTimes(Files.createFile(folder.resolve(kernel + ".log"))).file());
+        }
+        Path unrelated = Files.createFile(folder.resolve("unrelated"));
+
+        assertFalse(answer(script).usable());
+
+        try (Stream<Path> files = Files.list(folder)) {
+            assertEquals(List.of(unrelated), files.toList());
+        }
     }
 
     @Test
