@@ -278,6 +278,7 @@ class UpkeepTest {
                     .isPresent());
             assertNotEquals(image, GuestLog.read(after).diskSha256().orElseThrow(), "its writes have moved too");
             assertTrue(operator.out("inspect picky").matches("(?s).*\nrevision +1\nupToDate +true\n.*"));
+            assertFalse(operator.out("events picky").contains("(earlier VM)"));
             LocalCluster.await("node-3 has removed it", Operator.LIMIT_MS, () -> Files.notExists(before));
         } finally {
             operator.out("node ready node-3");

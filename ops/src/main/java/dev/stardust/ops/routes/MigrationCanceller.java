@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Picture;
@@ -60,7 +61,9 @@ final class MigrationCanceller {
                             + " s. Check both hosts with 'stardust node ls', then try again");
         }
         if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
-            return Hosts.later(POLL, this::poll);
+            return member.catalog()
+                    .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
+                    .thenCompose(cancelled -> poll());
         }
         if (late || !(inTransit || scheduled)) {
             return CompletableFuture.completedStage(null);

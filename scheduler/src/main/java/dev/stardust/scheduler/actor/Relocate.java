@@ -48,7 +48,9 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
                 || picture.goingTo(vm).isPresent()) {
             throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is moving already, or was removed");
         }
-        picture.requireUpgraded();
+        if (picture.find(Kind.DRAINS, attempt.source()).isEmpty()) {
+            throw new ClusterException(ErrorCode.CONFLICT, "the host of VM " + vm + " is no longer drained");
+        }
         VmEntry entry = picture.vms().get(vm);
         Demand demand = Demand.of(picture, entry, entry.spec().needs());
         if (HostView.of(picture).stream()
@@ -57,12 +59,16 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
             throw new ClusterException(
                     ErrorCode.REFUSED, "host " + picture.hostName(attempt.target()) + " can no longer take VM " + vm);
         }
+        // Only while it is drained is the source sure to read the booking from the leader before it starts the VM.
+        List<Compare> when =
+                List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.DRAINS, attempt.source()));
         return new WishPlan(
                 Set.of(vm),
                 List.of(),
-                new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, vm)), Move.book(vm, booking()), null),
+                new Change<>(when, Move.book(vm, booking()), null),
                 (catalog, hosts, progress) -> catalog.holding(() -> move(picture, catalog, hosts))
-                        .exceptionallyCompose(failure -> cancel(catalog, failure)));
+                        .exceptionallyCompose(
+                                failure -> cancel(catalog, entry.spec().id(), failure)));
     }
 
     private CompletionStage<Void> move(Picture picture, Catalog catalog, HostDesk hosts) {
@@ -76,8 +82,10 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
                             }
                             return catalog.change("moving VM " + attempt.vm(), now -> commit(now, saved.spec()));
                         })))
-                .thenAccept(step ->
-                        events.add("vm", step.vm(), "given to " + picture.hostName(step.to()) + ": " + step.words()));
+                .thenAccept(step -> events.addForVm(
+                        step.vm(),
+                        picture.idOf(step.vm()),
+                        "given to " + picture.hostName(step.to()) + ": " + step.words()));
     }
 
     private CompletionStage<Long> stoppedSince(Picture picture, HostDesk hosts) {
@@ -94,7 +102,8 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
     private Change<FailoverPlan.Step> commit(Picture now, ResolvedSpec saved) {
         String vm = attempt.vm();
         if (!isBooked(now) || !now.isAt(vm, attempt.source(), attempt.epoch())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "its reservation expired during the copy of its disks");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "its reservation expired or was cancelled during the copy of its disks");
         }
         if (!now.living().contains(attempt.target())) {
             throw new ClusterException(ErrorCode.REFUSED, "host " + now.hostName(attempt.target()) + " is down");
@@ -111,9 +120,9 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
         return new Change<>(when, FailoverPlan.handOver(now, step), step);
     }
 
-    private CompletionStage<Void> cancel(Catalog catalog, Throwable failure) {
+    private CompletionStage<Void> cancel(Catalog catalog, String vmId, Throwable failure) {
         String vm = attempt.vm();
-        events.add("vm", vm, "was not moved off its drained host: " + Causes.text(failure));
+        events.addForVm(vm, vmId, "was not moved off its drained host: " + Causes.text(failure));
         return catalog.change(
                         "cancelling the move of VM " + vm,
                         now -> new Change<Void>(

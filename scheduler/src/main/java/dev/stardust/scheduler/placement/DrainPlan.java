@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
@@ -109,5 +110,13 @@ public final class DrainPlan {
     /** Whether a VM is stopped, waits for a restart by its policy, and may run on another host. */
     public static boolean isRelocatable(Picture picture, VmView view) {
         return rests(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
+    }
+
+    /** Cancels the move of a stopped VM, which cannot commit without its booking. The booking of a migration stays. */
+    public static Change<Void> cancelRelocation(Picture picture, String vm) {
+        return new Change<>(
+                List.of(picture.unchanged(Kind.BOOKINGS, vm)),
+                picture.isRelocating(vm) ? List.of(Kind.BOOKINGS.delete(vm)) : List.of(),
+                null);
     }
 }

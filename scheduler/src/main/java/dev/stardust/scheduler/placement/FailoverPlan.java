@@ -5,6 +5,7 @@ import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -157,17 +158,24 @@ public final class FailoverPlan {
         return Optional.empty();
     }
 
-    /** Whether another host may start a stopped VM from a copy of its disks. */
+    /**
+     * Whether another host may start a stopped VM from a copy of its disks. An older node could start the VM during the
+     * move, and a host that has not confirmed a change may have other disks and volumes than the VM's entry names.
+     */
     static boolean canMoveStopped(Picture picture, String vm) {
-        return picture.find(Kind.VMS, vm)
-                .filter(entry ->
-                        entry.failsOver() && volumeObstacle(picture, entry).isEmpty())
-                .isPresent();
+        return picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)
+                && picture.find(Kind.VMS, vm)
+                        .filter(entry -> entry.failsOver()
+                                && !entry.awaitsHost()
+                                && volumeObstacle(picture, entry).isEmpty())
+                        .isPresent();
     }
 
     /** Returns the entry with which another host boots a VM from the disks that were {@code saved} while it was stopped. */
     public static VmEntry onSavedDisks(VmEntry entry, ResolvedSpec saved) {
-        return entry.back(onCopies(saved.booting(), entry), "").at(entry.at());
+        // The saved spec names the hypervisor that the source chose, which the target may lack.
+        ResolvedSpec disks = saved.booting().on(entry.spec().hypervisor());
+        return entry.back(onCopies(disks, entry), "").at(entry.at());
     }
 
     /** Returns the snapshot that a VM restarts from if its host dies; empty if it has none or does not restart from one. */
