@@ -27,6 +27,9 @@
     <excludedGroups>soak</excludedGroups>
     <!-- Modules that have tests of our own VMM (tag kvm) say so: else a JVM would be started to find none. -->
     <vmm.tests.none>true</vmm.tests.none>
+    <!-- The executions set Surefire's own 'skip', which hides maven.test.skip from it. -->
+    <maven.test.skip>false</maven.test.skip>
+    <skipTests>${maven.test.skip}</skipTests>
     <ordinary.tests.none>false</ordinary.tests.none>
     <alone.tests.none>false</alone.tests.none>
     <linux.tests.none>false</linux.tests.none>
