@@ -28,7 +28,7 @@ public final class EventLog implements AutoCloseable {
             new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final int LONGEST_TEXT = 400;
     private static final int LONGEST_NAME = 100;
-    private static final long CLOSE_S = 2;
+    private static final long CLOSE_S = 10;
 
     private final Path file;
     private final LongSupplier clockMs;
