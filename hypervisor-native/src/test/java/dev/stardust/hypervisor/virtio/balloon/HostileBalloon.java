@@ -80,8 +80,9 @@ public final class HostileBalloon implements HostileSubject {
         }
         new TestChain(memory, TestGuest.descriptors(BalloonDevice.INFLATE), 0x5000, 0x8000).readable(pages.array());
         guest.submit(BalloonDevice.INFLATE, 0);
+        // A released page reads as zeros or, in a clone, as in its base. Neither has the guest's byte.
         HostileSubject.expect(
-                guest.usedIndex(BalloonDevice.INFLATE) == 1 && memory.getU8(page) == 0,
+                guest.usedIndex(BalloonDevice.INFLATE) == 1 && memory.getU8(page) != 1,
                 "pages given to the balloon were not given back");
     }
 
