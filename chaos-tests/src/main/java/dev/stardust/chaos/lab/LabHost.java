@@ -59,7 +59,7 @@ public final class LabHost implements AutoCloseable {
     private static final long DISK_BYTES = 8L << 30;
     private static final int MKFS_TIMEOUT_S = 60;
     private static final Duration BOOT_LIMIT = Duration.ofMinutes(5);
-    private static final Duration SCRIPT_LIMIT = Duration.ofMinutes(5);
+    private static final Duration SCRIPT_LIMIT = Duration.ofMinutes(10);
     private static final String EXITED = "exited";
 
     /** The lab's port N is reached through a relay on its port N + 1000. */

@@ -168,14 +168,22 @@ final class KvmCluster implements AutoCloseable {
         return cli(runLine(line), more);
     }
 
-    /** Like {@link #run}, but on the nodes' host, as the CLI requires for a host folder. The CLI is much slower there. */
-    void runInLab(String line) throws IOException {
-        System.out.println("    stardust " + runLine(line) + " (in the lab)");
-        lab.shell("JAVA_HOME=%s STARDUST_NODE=%s STARDUST_TOKEN_FILE=/lab/token %s"
+    /**
+     * Like {@link #cli}, but on the nodes' host, in {@code /lab}. The CLI starts much more slowly there, but it can name host
+     * folders, and its data avoids the lab's paced network.
+     */
+    void cliInLab(String line) throws IOException {
+        System.out.println("    stardust " + line + " (in the lab)");
+        lab.shell("cd /lab && JAVA_HOME=%s STARDUST_NODE=%s STARDUST_TOKEN_FILE=/lab/token %s"
                 .formatted(
                         quoted(List.of(System.getProperty("java.home"))),
                         address(nodes.get(0)),
-                        quoted(command(runLine(line)))));
+                        quoted(command(line))));
+    }
+
+    /** Like {@link #run}, but by {@link #cliInLab}. */
+    void runInLab(String line) throws IOException {
+        cliInLab(runLine(line));
     }
 
     /** Starts {@code stardust run} on a terminal. */

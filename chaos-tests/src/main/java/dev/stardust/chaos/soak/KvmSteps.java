@@ -108,9 +108,9 @@ final class KvmSteps {
 
     private static void pack(KvmCluster cluster) throws IOException, InterruptedException {
         startMarked(cluster, "packed");
-        cluster.cli("pack packed -o packed.smolmachine");
+        cluster.cliInLab("pack packed -o packed.smolmachine");
         cluster.cli("rm --force packed");
-        cluster.cli("run --name unpacked packed.smolmachine");
+        cluster.cliInLab("run --name unpacked packed.smolmachine");
         requireResumed(cluster, "unpacked");
     }
 
