@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -86,8 +87,20 @@ class RegistryProcessTest {
     }
 
     private void assertHolds(String id, int keys) throws Exception {
-        String[] found = get(peers.get(id).ask("read", "k")).split(",");
-        assertEquals(keys, found.length, "at " + id);
+        List<String> found = List.of(get(peers.get(id).ask("read", "k")).split(","));
+        List<String> missing = IntStream.range(0, keys)
+                .mapToObj(i -> "k" + i)
+                .filter(key -> !found.contains(key))
+                .toList();
+        assertEquals(List.of(), missing, "missing at " + id);
+        assertEquals(keys, found.size(), "at " + id);
+    }
+
+    private static void assertApplied(List<CompletableFuture<String>> answers) throws Exception {
+        for (CompletableFuture<String> answer : answers) {
+            String result = get(answer);
+            assertTrue(result.startsWith("true "), result);
+        }
     }
 
     @Test
@@ -96,15 +109,11 @@ class RegistryProcessTest {
         String leader = leader(List.copyOf(peers.keySet()));
         long term = Long.parseLong(get(peers.get(leader).ask("term", "")));
         List<String> survivors = others(leader);
-        for (CompletableFuture<String> answer : putTwice(0, 60, survivors)) {
-            get(answer);
-        }
+        assertApplied(putTwice(0, 60, survivors));
         List<CompletableFuture<String>> lost = putTwice(60, 200, List.of(leader));
         List<CompletableFuture<String>> answers = putTwice(60, 200, survivors.subList(0, 1));
         peers.get(leader).close();
-        for (CompletableFuture<String> answer : answers) {
-            assertTrue(get(answer).startsWith("true "), "known in the end");
-        }
+        assertApplied(answers);
         until("the killed one's answers are settled", () -> lost.stream().allMatch(CompletableFuture::isDone));
         String next = leader(survivors);
         assertHolds(next, 200);
@@ -119,9 +128,7 @@ class RegistryProcessTest {
             String follower = others(leader(List.copyOf(peers.keySet()))).get(0);
             peers.get(follower).close();
             int base = 201 + round * 20;
-            for (CompletableFuture<String> answer : putTwice(base, base + 20, others(follower))) {
-                get(answer);
-            }
+            assertApplied(putTwice(base, base + 20, others(follower)));
             start(follower);
             peers.get(follower).started();
             assertHolds(follower, base + 20);

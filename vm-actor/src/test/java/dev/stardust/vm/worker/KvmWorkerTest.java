@@ -54,7 +54,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -88,6 +87,7 @@ class KvmWorkerTest {
     private static final BlockingQueue<MachineInfo> CHANGED = new LinkedBlockingQueue<>();
     private static final BlockingQueue<MachineInfo> LOST = new LinkedBlockingQueue<>();
     private static final BlockingQueue<JsonNode> MISSES = new LinkedBlockingQueue<>();
+    private static final BlockingQueue<JsonNode> DAMAGED = new LinkedBlockingQueue<>();
     private static final BlockingQueue<DeviceFault> FAULTS = new LinkedBlockingQueue<>();
 
     @TempDir
@@ -120,7 +120,7 @@ class KvmWorkerTest {
                 Files.delete(file);
             }
         }
-        for (BlockingQueue<?> told : List.of(CHANGED, LOST, MISSES, FAULTS)) {
+        for (BlockingQueue<?> told : List.of(CHANGED, LOST, MISSES, DAMAGED, FAULTS)) {
             told.clear();
         }
     }
@@ -257,11 +257,14 @@ class KvmWorkerTest {
             over.set(true);
             assertTrue(await(freed) > 1 << 20, "nothing was freed meanwhile");
 
-            // What was held could have been moved, and a guest that has the old places notices.
+            // The held chunks could have been moved. A worker with their old places reports damage and waits for a
+            // repair.
             assertTrue(store.collect(roots, segment -> false, false).movedBytes() >= image.length);
             RemoteMachine late = await(workers.create(spec("e", kernel, "hb_ms=100", files("e", extents)), false));
             await(late.resume());
-            until("its disk fails", () -> serial("e").contains("error"));
+            until("its worker reports damage", () -> !DAMAGED.isEmpty());
+            MissedExtents.pass(DAMAGED.remove(), (root, numbers) -> assertEquals(disk.root(), root));
+            assertFalse(serial("e").contains("disk sha256="), "the guest read its disk from the old places");
         }
     }
 
@@ -553,8 +556,11 @@ class KvmWorkerTest {
 
             @Override
             public void workerEvent(String workerId, String name, JsonNode body) {
-                assertTrue(Set.of(MissedExtents.SHARED, MissedExtents.AWAITED).contains(name), name);
-                MISSES.add(body);
+                switch (name) {
+                    case MissedExtents.SHARED, MissedExtents.AWAITED -> MISSES.add(body);
+                    case MissedExtents.DAMAGED -> DAMAGED.add(body);
+                    default -> throw new AssertionError("unexpected event " + name);
+                }
             }
         }));
     }
