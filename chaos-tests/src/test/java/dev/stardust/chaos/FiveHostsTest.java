@@ -85,7 +85,9 @@ class FiveHostsTest {
         assertEquals(
                 List.of(0, CONFLICT), twins.stream().map(Answer::code).sorted().toList(), twins::toString);
         int loser = twins.get(0).code() == 0 ? 6 : 5;
-        twins.get(loser - 5).refused(CONFLICT, "host named h5", "--name");
+        // The winner may have joined by then, or may still be joining.
+        String why = twins.get(loser - 5).refused(CONFLICT, "--name").err();
+        assertTrue(why.contains("host named h5") || why.contains("the name h5 is reserved"), why);
         Map<String, String> states = new TreeMap<>();
         for (JsonNode host : at(1).run("node", "ls", "-o", "json").json()) {
             states.put(host.path("name").asText(), host.path("state").asText());
