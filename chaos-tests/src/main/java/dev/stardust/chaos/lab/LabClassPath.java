@@ -16,6 +16,7 @@ final class LabClassPath {
             "chaos-tests",
             "chunk-actor",
             "vm-actor",
+            "cluster",
             "blake3-jni",
             "zstd-jni",
             "jnr-ffi",
