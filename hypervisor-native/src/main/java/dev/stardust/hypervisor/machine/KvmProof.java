@@ -47,7 +47,7 @@ public final class KvmProof {
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start();
             if (!process.waitFor(limitS, TimeUnit.SECONDS)) {
-                return KvmSupport.none("whether KVM runs guests here was not found out within " + limitS + " s");
+                return KvmSupport.none("the KVM probe" + KvmSupport.TIMED_OUT + limitS + " s");
             }
             String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             List<String> lines = said.strip().lines().toList();

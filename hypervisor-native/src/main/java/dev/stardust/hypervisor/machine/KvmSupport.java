@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -22,6 +23,9 @@ import java.util.concurrent.TimeUnit;
  * @param lacks the levels of CPU that it cannot show to guests
  */
 public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemplate> lacks) {
+    /** Marks a {@link #why} that may be due to the host's load. */
+    static final String TIMED_OUT = " timed out after ";
+
     private static final long LIMIT_MS = 5_000;
     private static final long LOOK_MS = 2;
 
@@ -45,6 +49,15 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     /** That of a host whose KVM may not be used. */
     public static KvmSupport none(String why) {
         return new KvmSupport(false, false, why);
+    }
+
+    /** Returns a warning if the probe timed out, so that KVM may work after all. Internal: not part of the supported API. */
+    public Optional<String> timeoutWarning() {
+        return why != null && why.contains(TIMED_OUT)
+                ? Optional.of(why + ". The host may be overloaded, or its KVM hangs. This node runs no "
+                        + (usable ? "Linux guests" : "guests")
+                        + " on KVM until it restarts. Restart the node when the host is less busy")
+                : Optional.empty();
     }
 
     /**
@@ -116,6 +129,6 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
                 throw new IOException("interrupted", e);
             }
         }
-        return "a guest of a few ms did not end within " + LIMIT_MS + " ms";
+        return "the probe's guest" + TIMED_OUT + LIMIT_MS + " ms";
     }
 }

@@ -43,6 +43,16 @@ class KvmProofTest {
     }
 
     @Test
+    void theWarningOfATimeoutNamesCauseAndRemedy() {
+        assertEquals(
+                "the KVM probe timed out after 20 s. The host may be overloaded, or its KVM hangs. This node runs no guests on"
+                        + " KVM until it restarts. Restart the node when the host is less busy",
+                KvmSupport.none("the KVM probe timed out after 20 s")
+                        .timeoutWarning()
+                        .orElseThrow());
+    }
+
+    @Test
     void whatTheProcessFoundOutIsTaken() {
         assertEquals(new KvmSupport(true, true, ""), answer("echo 'true true '"));
         assertEquals(
@@ -53,7 +63,7 @@ class KvmProofTest {
 
     @ParameterizedTest
     @CsvSource({
-        "exec sleep 30, not found out within 1 s",
+        "exec sleep 30, timed out after 1 s",
         "kill -ABRT $$, ended with code 134",
         "echo true true; exit 3, ended with code 3",
         "true, ended with code 0",
@@ -62,5 +72,6 @@ class KvmProofTest {
         KvmSupport found = answer(script);
         assertFalse(found.usable() || found.linux());
         assertEquals(true, found.why().contains(why), found.why());
+        assertEquals(why.startsWith("timed out"), found.timeoutWarning().isPresent());
     }
 }

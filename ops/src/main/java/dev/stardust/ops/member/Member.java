@@ -237,6 +237,7 @@ public final class Member implements AutoCloseable {
                 hypervisors.usable(),
                 hypervisors.kvm().why(),
                 hypervisors.qemu().why());
+        hypervisors.kvm().timeoutWarning().ifPresent(LOG::warn);
         network.keep(hypervisors.kvm().usable()); // QEMU has a NAT of its own.
         VmDisks disks = new VmDisks(data, store, ringTier, shared, arrivals, firstReads);
         LazyMemories lazy = opening(new LazyMemories(ringTier, firstReads, workers, settings.lazyFromBytes()));
