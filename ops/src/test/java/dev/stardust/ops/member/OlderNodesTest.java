@@ -60,11 +60,7 @@ class OlderNodesTest {
     @Test
     void valuesOfTheRegistryAreReadAndWrittenWithAllTheirFields() throws IOException {
         Map<String, String> values = recorded("registry-3ffc889.txt");
-        List<Op> entries = new ArrayList<>();
-        values.forEach((key, value) -> entries.add(new Op.Put(key, value)));
-        Picture picture = Picture.of(RegistryState.EMPTY
-                .apply(1, 1, new Txn("then", List.of(), entries))
-                .state());
+        Picture picture = pictureOf(values);
         assertEquals(2, picture.vms().size());
         HostEntry host = picture.hosts().get("a-67e3c593");
         assertEquals(WireVersion.FIRST, host.speaks());
@@ -82,11 +78,7 @@ class OlderNodesTest {
     @Test
     void registryValuesOfLevel3KeepAllTheirFields() throws IOException {
         Map<String, String> golden = recorded("registry-level-3.txt");
-        List<Op> entries = new ArrayList<>();
-        golden.forEach((key, value) -> entries.add(new Op.Put(key, value)));
-        Picture picture = Picture.of(RegistryState.EMPTY
-                .apply(1, 1, new Txn("golden", List.of(), entries))
-                .state());
+        Picture picture = pictureOf(golden);
         Map<String, String> written = new LinkedHashMap<>();
         List.of(Kind.VMS, Kind.SNAPSHOTS, Kind.VOLUMES, Kind.VOLUME_SNAPSHOTS, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS)
                 .forEach(kind -> writeAll(picture, kind, written));
@@ -94,6 +86,14 @@ class OlderNodesTest {
         for (String key : golden.keySet()) {
             assertEquals(List.of(), lost(key, JSON.readTree(golden.get(key)), JSON.readTree(written.get(key))));
         }
+    }
+
+    private static Picture pictureOf(Map<String, String> values) {
+        List<Op> entries = new ArrayList<>();
+        values.forEach((key, value) -> entries.add(new Op.Put(key, value)));
+        return Picture.of(RegistryState.EMPTY
+                .apply(1, 1, new Txn("recorded", List.of(), entries))
+                .state());
     }
 
     private static <T> void writeAll(Picture picture, Kind<T> kind, Map<String, String> to) {
