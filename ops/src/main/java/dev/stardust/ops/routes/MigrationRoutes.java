@@ -18,6 +18,7 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
 import dev.stardust.scheduler.actor.Move;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -71,6 +72,7 @@ final class MigrationRoutes {
         return member.catalog().current().thenCompose(picture -> {
             String source = picture.placed(vm).host();
             picture.requireUpgraded();
+            refuseRelocation(picture, vm);
             return member.hosts()
                     .<Migrations.Command, Migrations.Answer>ask(
                             source,
@@ -85,6 +87,18 @@ final class MigrationRoutes {
                         return stayed(member, vm, source, 0);
                     });
         });
+    }
+
+    /** The drain would repeat a cancelled move for as long as the VM waits for a restart. */
+    static void refuseRelocation(Picture picture, String vm) {
+        if (picture.isRelocating(vm)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot cancel the move of VM " + vm + ": it is stopped, and the drain of host "
+                            + picture.hostName(picture.placements().get(vm).host())
+                            + " is copying its disks to restart it elsewhere. To cancel the move and the restart, run 'stardust stop "
+                            + vm + "'");
+        }
     }
 
     private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
