@@ -50,11 +50,7 @@ final class DrainCommand extends AskCommand<Drain> {
                     .map(DrainCommand::line)
                     .filter(told::add)
                     .forEach(CliContext.current().err()::println);
-            if (drain.deadline() == null && all(drain, "rests", "stays")) {
-                throw new CliException(
-                        CliException.REFUSED,
-                        "VMs that cannot move still run on " + host + ": stop them, or give a --deadline");
-            }
+            requireProgress(drain);
             LockSupport.parkNanos(LOOK_NS);
             Drain before = drain;
             drain = client.ask(Nodes.DRAINING, null, host);
@@ -64,6 +60,26 @@ final class DrainCommand extends AskCommand<Drain> {
             requireNoneLost(client, were);
         }
         return drain;
+    }
+
+    /** Fails if only VMs that cannot move are left, and no deadline will stop them. */
+    static void requireProgress(Drain drain) {
+        String stuck = drain.vms().stream()
+                .filter(vm -> vm.state().equals("stuck"))
+                .map(Leaving::name)
+                .collect(Collectors.joining(", "));
+        if (!stuck.isEmpty() && all(drain, "rests", "stuck")) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "could not move " + stuck + " off " + drain.host()
+                            + ". The drain retries every 30 s: fix the cause, or"
+                            + " restart on that host with 'stardust node ready " + drain.host() + "'");
+        }
+        if (drain.deadline() == null && all(drain, "rests", "stays", "stuck")) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "VMs that cannot move still run on " + drain.host() + ": stop them, or give a --deadline");
+        }
     }
 
     /** Those that have moved between two looks, as small VMs do. */
@@ -92,7 +108,9 @@ final class DrainCommand extends AskCommand<Drain> {
 
     private static String line(Leaving vm) {
         return Printable.of(vm.name() + " " + vm.state()
-                + (vm.to().isEmpty() ? "" : (vm.state().equals("queued") ? " for " : " to ") + vm.to())
+                + (vm.to().isEmpty() || vm.state().equals("stuck")
+                        ? ""
+                        : (vm.state().equals("queued") ? " for " : " to ") + vm.to())
                 + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
     }
 

@@ -48,9 +48,13 @@ final class NodeGuardian {
             context.spawn(member.chunks().behavior(), ChunkShards.NAME);
             ActorRef<HostActor.Command> host = context.spawn(member.hostBehavior(), HostActor.NAME);
             ActorRef<Migrations.Command> migrations = context.spawn(member.migrationsBehavior(host), Migrations.NAME);
+            LargerDisks disks = new LargerDisks(() -> member);
             context.spawn(
                     Scheduler.create(
-                            member.catalog(), member.hosts(), member.keepers().events()),
+                            member.catalog(),
+                            member.hosts(),
+                            member.keepers().events(),
+                            vm -> member.withFiles(() -> disks.atCurrentSize(vm))),
                     Scheduler.NAME);
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);

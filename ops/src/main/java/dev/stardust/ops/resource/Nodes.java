@@ -61,7 +61,7 @@ public final class Nodes {
     /**
      * A VM that is still there.
      *
-     * @param state {@code moving}, {@code queued}, {@code stops}, {@code busy}, {@code stays} or {@code rests}
+     * @param state {@code moving}, {@code queued}, {@code stops}, {@code busy}, {@code stays}, {@code rests} or {@code stuck}
      * @param to the host that it goes to, or empty
      * @param reason why it has not moved, or empty
      */

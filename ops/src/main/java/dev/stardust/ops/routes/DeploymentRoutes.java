@@ -12,6 +12,7 @@ import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Change;

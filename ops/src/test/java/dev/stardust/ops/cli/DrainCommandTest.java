@@ -1,6 +1,8 @@
 package dev.stardust.ops.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
@@ -8,6 +10,20 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class DrainCommandTest {
+    @Test
+    void watchingFailsOnceOnlyVmsWhoseMoveFailedAreLeft() {
+        Leaving stuck = new Leaving("web", "stuck", "b", "its last move failed: disk full");
+        String deadline = "2030-01-01T00:00:00Z";
+        for (String pending : List.of("moving", "queued", "stays")) {
+            DrainCommand.requireProgress(new Drain("a", deadline, List.of(stuck, new Leaving("db", pending, "", ""))));
+        }
+
+        Drain left = new Drain("a", deadline, List.of(stuck, new Leaving("db", "rests", "", "")));
+        String message = assertThrows(CliException.class, () -> DrainCommand.requireProgress(left))
+                .getMessage();
+        assertTrue(message.startsWith("could not move web off a."), message);
+    }
+
     @Test
     void aVmThatMovedBetweenTwoLooksIsToldAndNoOther() {
         Leaving waiting = new Leaving("waiting", "queued", "b", "");

@@ -70,7 +70,8 @@ final class Drains {
                         told -> new HostActor.Act(step.vm(), HostActor.Verb.END, null, cause, told)));
         Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
         List<Step> next = steps.stream()
-                .filter(step -> step.fate() == Fate.QUEUED && Math.abs(nowMs - tried.apply(step)) >= AGAIN_MS)
+                .filter(step -> step.fate() == Fate.QUEUED || step.fate() == Fate.STUCK)
+                .filter(step -> Math.abs(nowMs - tried.apply(step)) >= AGAIN_MS)
                 .sorted(Comparator.comparing(tried))
                 .limit(Math.max(
                         0,

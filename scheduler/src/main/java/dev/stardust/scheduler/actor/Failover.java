@@ -26,12 +26,14 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
                 FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.now()), term);
         // It waits for no deployment: what that does on a dead host is in vain.
         return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
-            change.answer()
-                    .forEach(step -> events.addForVm(
-                            step.vm(),
-                            picture.idOf(step.vm()),
-                            "given to " + picture.hostName(step.to()) + ": " + step.words()));
+            change.answer().forEach(step -> logHandOver(events, picture, step));
             return CompletableFuture.completedStage(null);
         });
+    }
+
+    /** Logs the event of a VM that was given to another host. */
+    static void logHandOver(EventLog events, Picture picture, FailoverPlan.Step step) {
+        events.addForVm(
+                step.vm(), picture.idOf(step.vm()), "given to " + picture.hostName(step.to()) + ": " + step.words());
     }
 }

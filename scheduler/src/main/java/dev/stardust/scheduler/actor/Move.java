@@ -39,7 +39,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo)
         implements Wish, ClusterMessage {
     /** What a migration may take to be written down; a booking whose migration never is ends by itself. */
-    private static final long BOOKED_MS = 60_000;
+    static final long BOOKED_MS = 60_000;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
 

@@ -22,19 +22,31 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * Moves a stopped VM with its disks off a drained host, and has the target start it. The booking reserves memory on the target and keeps
- * the source from starting the VM. If the booking expires during a long copy, the next attempt reuses the chunks that were stored.
+ * the source from starting the VM. It is renewed until the copy is complete.
+ *
+ * @param resize returns an entry whose disks have the sizes of its revision
  */
-record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
+record Relocate(
+        Attempt attempt,
+        EventLog events,
+        Function<VmEntry, CompletionStage<VmEntry>> resize,
+        ActorRef<Scheduler.Decided> replyTo)
+        implements Wish {
     private static final Keeping DISKS = new Keeping(false, true, 0);
 
     private MoveEntry booking() {
@@ -66,26 +78,33 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
                 Set.of(vm),
                 List.of(),
                 new Change<>(when, Move.book(vm, booking()), null),
-                (catalog, hosts, progress) -> catalog.holding(() -> move(picture, catalog, hosts))
-                        .exceptionallyCompose(
-                                failure -> cancel(catalog, entry.spec().id(), failure)));
+                (catalog, hosts, progress) -> {
+                    CompletionStage<Void> moved = catalog.holding(() -> move(picture, catalog, hosts));
+                    renewUntil(moved.toCompletableFuture(), catalog);
+                    return moved.exceptionallyCompose(
+                            failure -> fail(catalog, entry.spec().id(), failure));
+                });
     }
 
     private CompletionStage<Void> move(Picture picture, Catalog catalog, HostDesk hosts) {
         return stoppedSince(picture, hosts)
                 .thenCompose(since -> new SnapshotDesk(catalog, hosts)
                         .keep(picture, attempt.vm(), DISKS)
+                        .thenCompose(saved -> grown(picture.vms().get(attempt.vm()), saved.spec()))
                         .thenCompose(saved -> stoppedSince(picture, hosts).thenCompose(still -> {
                             if (!still.equals(since)) {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT, "it was started during the copy of its disks");
                             }
-                            return catalog.change("moving VM " + attempt.vm(), now -> commit(now, saved.spec()));
+                            return catalog.change("moving VM " + attempt.vm(), now -> commit(now, saved));
                         })))
-                .thenAccept(step -> events.addForVm(
-                        step.vm(),
-                        picture.idOf(step.vm()),
-                        "given to " + picture.hostName(step.to()) + ": " + step.words()));
+                .thenAccept(step -> Failover.logHandOver(events, picture, step));
+    }
+
+    /** Applies a disk growth that waits for the next boot. The larger disks in the entry lack the writes since the VM's restore. */
+    CompletionStage<ResolvedSpec> grown(VmEntry entry, ResolvedSpec saved) {
+        return resize.apply(FailoverPlan.onSavedDisks(entry, saved))
+                .thenApply(sized -> saved.withSystem(sized.spec().disks(), saved.linux(), saved.workload()));
     }
 
     private CompletionStage<Long> stoppedSince(Picture picture, HostDesk hosts) {
@@ -99,7 +118,7 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
         return now.find(Kind.BOOKINGS, attempt.vm()).equals(Optional.of(booking()));
     }
 
-    private Change<FailoverPlan.Step> commit(Picture now, ResolvedSpec saved) {
+    Change<FailoverPlan.Step> commit(Picture now, ResolvedSpec saved) {
         String vm = attempt.vm();
         if (!isBooked(now) || !now.isAt(vm, attempt.source(), attempt.epoch())) {
             throw new ClusterException(
@@ -120,15 +139,49 @@ record Relocate(Attempt attempt, EventLog events, ActorRef<Scheduler.Decided> re
         return new Change<>(when, FailoverPlan.handOver(now, step), step);
     }
 
-    private CompletionStage<Void> cancel(Catalog catalog, String vmId, Throwable failure) {
-        String vm = attempt.vm();
-        events.addForVm(vm, vmId, "was not moved off its drained host: " + Causes.text(failure));
-        return catalog.change(
-                        "cancelling the move of VM " + vm,
-                        now -> new Change<Void>(
-                                List.of(now.unchanged(Kind.BOOKINGS, vm)),
-                                isBooked(now) ? List.of(Kind.BOOKINGS.delete(vm)) : List.<Op>of(),
-                                null))
+    /** Writes nothing if the booking is no longer this attempt's: the move was cancelled, and another may have started. */
+    private Change<Void> whileBooked(Picture now, List<Op> ops) {
+        return new Change<>(
+                List.of(now.unchanged(Kind.BOOKINGS, attempt.vm()), now.unchanged(Kind.DRAINS, attempt.source())),
+                isBooked(now) ? ops : List.of(),
+                null);
+    }
+
+    private void renewUntil(CompletableFuture<?> moved, Catalog catalog) {
+        CompletableFuture.delayedExecutor(Move.BOOKED_MS / 3, TimeUnit.MILLISECONDS)
+                .execute(() -> {
+                    if (!moved.isDone()) {
+                        // A renewal that fails is repeated before the booking expires.
+                        catalog.change("renewing the reservation of VM " + attempt.vm(), this::renewal);
+                        renewUntil(moved, catalog);
+                    }
+                });
+    }
+
+    /** After {@code node ready} the booking is left to expire, so that a slow copy does not delay the VM's restart. */
+    Change<Void> renewal(Picture now) {
+        boolean drained = now.find(Kind.DRAINS, attempt.source()).isPresent();
+        return whileBooked(now, drained ? Move.book(attempt.vm(), booking()) : List.of());
+    }
+
+    /** Releases the booking, and records the cause for {@code drain} to report. */
+    Change<Void> failure(Picture now, String cause) {
+        Set<String> onHost = now.placements().entrySet().stream()
+                .filter(placed -> placed.getValue().host().equals(attempt.source()))
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+        List<Op> ops =
+                new ArrayList<>(DrainPlan.cancelRelocation(now, attempt.vm()).then());
+        now.find(Kind.DRAINS, attempt.source())
+                .ifPresent(drain ->
+                        ops.add(Kind.DRAINS.put(attempt.source(), drain.withFailedMove(attempt.vm(), cause, onHost))));
+        return whileBooked(now, ops);
+    }
+
+    private CompletionStage<Void> fail(Catalog catalog, String vmId, Throwable failure) {
+        String cause = Causes.text(failure);
+        events.addForVm(attempt.vm(), vmId, "was not moved off its drained host: " + cause);
+        return catalog.change("cancelling the move of VM " + attempt.vm(), now -> failure(now, cause))
                 .thenCompose(done -> CompletableFuture.failedStage(failure));
     }
 }

@@ -14,6 +14,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -29,6 +30,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -152,7 +154,12 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** VMs that were over when it was last looked at them, and are to go. */
     private Set<PassingVms.Ended> over = Set.of();
 
-    private Scheduler(ActorContext<Command> context, Catalog catalog, Hosts hosts, EventLog events) {
+    private Scheduler(
+            ActorContext<Command> context,
+            Catalog catalog,
+            Hosts hosts,
+            EventLog events,
+            Function<VmEntry, CompletionStage<VmEntry>> resize) {
         super(context);
         this.events = events;
         news = new HostNews(events);
@@ -162,7 +169,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
         BiConsumer<Attempt, String> move = (attempt, why) -> self.tell(new Move(attempt, why, nobody));
-        drains = new Drains(catalog, this.hosts, move, attempt -> self.tell(new Relocate(attempt, events, nobody)));
+        drains = new Drains(
+                catalog, this.hosts, move, attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
         rebalancer = new Rebalancer(catalog, this.hosts, move);
     }
 
@@ -173,12 +181,22 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     /** One that notes what it decides unasked. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts, EventLog events) {
+        return create(catalog, hosts, events, CompletableFuture::completedStage);
+    }
+
+    /**
+     * Creates a scheduler that grows the disks of a stopped VM when it moves the VM. Internal: not part of the supported API.
+     *
+     * @param resize returns an entry whose disks have the sizes of its revision
+     */
+    public static Behavior<Command> create(
+            Catalog catalog, Hosts hosts, EventLog events, Function<VmEntry, CompletionStage<VmEntry>> resize) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(new Tidy(), TIDY_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
             timers.startTimerWithFixedDelay(new ResumeRollouts(), RESUME_EVERY);
             timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
-            return new Scheduler(context, catalog, hosts, events);
+            return new Scheduler(context, catalog, hosts, events, resize);
         }));
     }
 

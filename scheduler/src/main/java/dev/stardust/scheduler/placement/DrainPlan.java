@@ -30,7 +30,9 @@ public final class DrainPlan {
         /** It runs, and cannot move. */
         STAYS,
         /** It does not run; its disks stay. */
-        RESTS
+        RESTS,
+        /** It is stopped, and its last move failed. The move is retried. */
+        STUCK
     }
 
     /**
@@ -62,7 +64,13 @@ public final class DrainPlan {
         demands.sort(Demand.inTurn(host));
         for (Decision decision : Placer.place(HostView.of(picture), demands)) {
             if (decision instanceof Decision.Placed placed) {
-                steps.add(new Step(placed.demand().vm(), Fate.QUEUED, placed.hostId(), ""));
+                String vm = placed.demand().vm();
+                steps.add(picture.find(Kind.DRAINS, host)
+                        .filter(drain -> rests(views.get(vm)))
+                        .map(DrainEntry::failedMoves)
+                        .map(failed -> failed.get(vm))
+                        .map(cause -> new Step(vm, Fate.STUCK, placed.hostId(), "its last move failed: " + cause))
+                        .orElse(new Step(vm, Fate.QUEUED, placed.hostId(), "")));
             } else if (decision instanceof Decision.Refused refused) {
                 String vm = refused.demand().vm();
                 steps.add(new Step(vm, rests(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", refused.message()));

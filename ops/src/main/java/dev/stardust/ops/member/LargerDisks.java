@@ -1,9 +1,8 @@
-package dev.stardust.ops.routes;
+package dev.stardust.ops.member;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
-import dev.stardust.ops.member.Member;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -21,8 +20,11 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
-/** Manifests of disks that are larger than their image: the same chunks, and a hole. Stored once for all such disks. */
-final class LargerDisks implements ResolvedSpec.Sizes {
+/**
+ * Manifests of disks that are larger than their image: the same chunks, and a hole. Stored once for all such disks. Internal: not part of
+ * the supported API.
+ */
+public final class LargerDisks implements ResolvedSpec.Sizes {
     private static final int MAX_KNOWN = 1000;
 
     /** One of before a collection may be gone. */
@@ -31,7 +33,7 @@ final class LargerDisks implements ResolvedSpec.Sizes {
     private final Supplier<Member> node;
     private final ConcurrentHashMap<Wanted, String> known = new ConcurrentHashMap<>();
 
-    LargerDisks(Supplier<Member> node) {
+    public LargerDisks(Supplier<Member> node) {
         this.node = node;
     }
 
@@ -49,7 +51,7 @@ final class LargerDisks implements ResolvedSpec.Sizes {
      *
      * @param wanted the file's VMs with their names looked up, in the order of {@code file}
      */
-    List<DiskResize> resizes(Picture picture, DeploymentSpec file, List<VmEntry> wanted) {
+    public List<DiskResize> resizes(Picture picture, DeploymentSpec file, List<VmEntry> wanted) {
         Set<DiskResize> resizes = new LinkedHashSet<>();
         Map<String, Long> sizes = new HashMap<>();
         for (int n = 0; n < wanted.size(); n++) {
@@ -80,7 +82,7 @@ final class LargerDisks implements ResolvedSpec.Sizes {
     }
 
     /** Returns a restored VM of a deployment with the disk sizes of its revision, at its next boot if it resumes memory. Blocks. */
-    VmEntry atCurrentSize(VmEntry restored) {
+    public VmEntry atCurrentSize(VmEntry restored) {
         if (restored.first() == null || restored.revision() == null) {
             return restored;
         }
