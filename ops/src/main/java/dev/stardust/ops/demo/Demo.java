@@ -118,7 +118,7 @@ public final class Demo {
 
         steps.begin("Making a Debian root filesystem, 288 MiB of ext4"
                 + (Files.exists(IMAGE.cached()) ? " (cached)" : " (mmdebstrap, cached for the next time)"));
-        Path image = api.get("/node").at("/hypervisors/kvm/usable").asBoolean() ? IMAGE.make() : beginOf(IMAGE.make());
+        Path image = api.get("/node").at("/hypervisors/kvm/usable").asBoolean() ? IMAGE.make() : sampleOf(IMAGE.make());
 
         steps.begin("Importing it into the chunk store: chunked, deduplicated, compressed, spread over the ring");
         JsonNode imported = Jobs.await(
@@ -372,15 +372,21 @@ public final class Demo {
         }
     }
 
-    private Path beginOf(Path image) throws IOException {
-        steps.say("emulated guests would hash all of it for minutes: they get its first " + EMULATED_MIB + " MiB");
-        Path begin = cluster.folder().resolve("disk.raw");
+    private Path sampleOf(Path image) throws IOException {
+        steps.say("emulated guests would need minutes to hash the whole image, so they get " + EMULATED_MIB
+                + " MiB of it");
+        return writeSample(image, EMULATED_MIB, cluster.folder().resolve("disk.raw"));
+    }
+
+    /** Leaves out the first MiB: with the superblock, the import would reject the sample as a truncated image. */
+    static Path writeSample(Path image, int sizeMib, Path sample) throws IOException {
         try (InputStream in = Files.newInputStream(image);
-                OutputStream to = Files.newOutputStream(begin)) {
-            for (int mib = 0; mib < EMULATED_MIB; mib++) {
+                OutputStream to = Files.newOutputStream(sample)) {
+            in.skipNBytes(1 << 20);
+            for (int mib = 0; mib < sizeMib; mib++) {
                 to.write(in.readNBytes(1 << 20));
             }
         }
-        return begin;
+        return sample;
     }
 }
