@@ -71,7 +71,7 @@ public final class SavedBoots {
      * @param like tells which are; empty if none is
      */
     VmRecord begin(Optional<String> like, VmRecord cold) {
-        Optional<String> key = like.filter(known -> used);
+        Optional<String> key = like.filter(known -> used && mayShareBoot(catalog.now(), cold.name()));
         booting.remove(cold.name()); // Whatever was to come of its starts before.
         Optional<SnapshotEntry> known = key.flatMap(this::known);
         if (known.isPresent()) {
@@ -80,6 +80,11 @@ public final class SavedBoots {
         }
         key.ifPresent(first -> booting.put(cold.name(), new Booting(first, cold)));
         return cold;
+    }
+
+    /** A guest that resumes a cached boot gets a new machine id and host keys. A moved or restored VM must keep those on its disks. */
+    static boolean mayShareBoot(Picture picture, String vm) {
+        return picture.find(Kind.VMS, vm).filter(entry -> entry.first() != null).isEmpty();
     }
 
     private Optional<SnapshotEntry> known(String key) {
