@@ -135,7 +135,7 @@ final class RunCommand implements Callable<Integer> {
             names = "--restart",
             paramLabel = "POLICY",
             description =
-                    "when it starts again by itself: never (default), on-failure[:N], unless-stopped or always. Without --host also on another host when its own dies, from its images")
+                    "when it starts again by itself: never (default), on-failure[:N], unless-stopped or always. Without --host also on another host when its own dies, from its images or the saved disks that it started from")
     private String restart;
 
     @Option(names = "--host", paramLabel = "HOST", description = "the host to run on (default: the scheduler's choice)")

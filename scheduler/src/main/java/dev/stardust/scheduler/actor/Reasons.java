@@ -82,13 +82,7 @@ public record Reasons(Picture picture, String name) {
                                 !picture.find(Kind.FENCED, place().host()).orElse(false)))
                 .or(() -> Optional.of("none can take it just now").filter(why -> !hasHeir()))
                 .map(why -> "no other host starts it: " + why)
-                .orElse("another host starts it, from "
-                        + (vm().ruled().from() == Rules.Origin.SNAPSHOT
-                                ? "its latest snapshot"
-                                : "its images"
-                                        + (vm().spec().extras().volumes().isEmpty()
-                                                ? ""
-                                                : " and the copies of its volumes")));
+                .orElse("another host starts it, from " + FailoverPlan.source(picture, vm()));
     }
 
     /** Whether it is moved for balance. */

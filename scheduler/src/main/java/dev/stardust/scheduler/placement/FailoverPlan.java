@@ -115,20 +115,10 @@ public final class FailoverPlan {
         if (bound.isPresent()) {
             return waits(vm, from, bound.get());
         }
-        String died = "its host " + picture.hostName(from.host()) + " died; it began anew from ";
+        String died = "its host " + picture.hostName(from.host()) + " died; it was restarted from ";
         if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
-            if (names(entry.spec()).containsAll(names(entry.updated().spec()))) {
-                entry = entry.updated(); // A restored VM would otherwise resume the memory of an older revision.
-            }
-            boolean volumes = !entry.spec().extras().volumes().isEmpty();
-            return volumes
-                    ? new Step(
-                            vm,
-                            from,
-                            "",
-                            entry.with(onCopies(entry.spec().booting(), entry)),
-                            died + "its images and the copies of its volumes")
-                    : new Step(vm, from, "", entry, died + "its images");
+            VmEntry next = restarted(entry);
+            return new Step(vm, from, "", next, died + FailoverSource.of(picture, next));
         }
         String latest = snapshotOf(picture, vm).orElse(null);
         if (latest == null) {
@@ -143,6 +133,22 @@ public final class FailoverPlan {
                 "",
                 entry.back(onCopies(kept.back(latest), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
+    }
+
+    /** Returns the entry that another host starts if the VM does not restart from its latest snapshot. */
+    private static VmEntry restarted(VmEntry entry) {
+        // A restored VM would otherwise resume the memory of an older revision.
+        VmEntry next = names(entry.spec()).containsAll(names(entry.updated().spec())) ? entry.updated() : entry;
+        return next.spec().extras().volumes().isEmpty()
+                ? next
+                : next.with(onCopies(next.spec().booting(), next));
+    }
+
+    /** Names the data that a VM starts from if its host dies. Internal: not part of the supported API. */
+    public static String source(Picture picture, VmEntry entry) {
+        return entry.ruled().from() == Rules.Origin.SNAPSHOT
+                ? "its latest snapshot"
+                : FailoverSource.of(picture, restarted(entry));
     }
 
     private static Optional<String> volumeObstacle(Picture picture, VmEntry entry) {

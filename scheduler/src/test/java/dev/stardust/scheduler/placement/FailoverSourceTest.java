@@ -1,0 +1,97 @@
+package dev.stardust.scheduler.placement;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.scheduler.actor.Reasons;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Rules;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+final class FailoverSourceTest {
+    private static final ResolvedSpec.Disk DISK = new ResolvedSpec.Disk("image", false, null);
+    private static final ResolvedSpec SPEC = new ResolvedSpec(
+            "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(DISK), List.of(), Extras.NONE, null, null, null, false, "");
+
+    private static VmEntry vm(ResolvedSpec spec) {
+        return new VmEntry(spec, "", "", null, null)
+                .under(new Rules(
+                        Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false));
+    }
+
+    private static SnapshotEntry snapshot(String memory) {
+        ResolvedSpec saved = SPEC.saved(List.of(DISK.savedAs("written")), List.of(), memory, memory);
+        return new SnapshotEntry(saved, Instant.EPOCH.toString(), null, null, 0, 0);
+    }
+
+    private static Op host(String name) {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL));
+    }
+
+    /** Checks the text of {@code explain} and that of the event. */
+    private static void assertSource(String expected, VmEntry entry, Op... more) {
+        Placement place = new Placement("n1", 1);
+        List<Op> ops = new ArrayList<>(List.of(
+                host("n1"),
+                Kind.FENCED.put("n1", true),
+                host("n2"),
+                Kind.ALIVE.put("n2", "boot"),
+                Kind.IMAGES.put("busybox", new ImageEntry("image", 1, "", null)),
+                Kind.VMS.put("web", entry),
+                Kind.PLACEMENTS.put("web", place),
+                Kind.GUARDS.put("web", new GuardEntry(place, false))));
+        ops.addAll(List.of(more));
+        Picture picture = Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
+
+        assertEquals("another host starts it, from " + expected, new Reasons(picture, "web").death(3, Instant.EPOCH));
+        assertEquals(
+                "its host n1 died; it was restarted from " + expected,
+                FailoverPlan.of(picture, Instant.EPOCH).get(0).words());
+    }
+
+    @Test
+    void aVmOfAnImageStartsFromItsImagesAlsoWithALargerDisk() {
+        assertSource("its images", vm(SPEC));
+        assertSource("its images", vm(SPEC.withSystem(List.of(DISK.savedAs("larger")), null, null)));
+    }
+
+    @Test
+    void aMovedVmStartsFromTheCopyOfItsDisks() {
+        assertSource(
+                "the copy of its disks made when it was last moved or restored",
+                FailoverPlan.onSavedDisks(vm(SPEC), snapshot(null).spec()));
+    }
+
+    @Test
+    void aCopyOrARestoredVmStartsFromItsSnapshot() {
+        SnapshotEntry disks = snapshot(null);
+        Op kept = Kind.SNAPSHOTS.put("s", disks);
+        assertSource("the disks of snapshot s", vm(disks.another("s", "web")), kept);
+        assertSource("the disks of snapshot s", vm(SPEC).back(disks.back("s"), "s"), kept);
+        assertSource("the disks that it was created with", vm(disks.another("s", "web")));
+
+        SnapshotEntry whole = snapshot("memory");
+        assertSource("the memory and disks saved as s", vm(whole.another("s", "web")));
+        assertSource("the memory and disks saved as s", vm(SPEC).back(whole.back("s"), "s"));
+    }
+}
