@@ -346,7 +346,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- Tests of our own VMM, which may run on another JVM: one in a lab machine, docs/testing.md. -->
+            <!-- Tests of our own VMM, which may run on another JVM: one in a lab machine, docs/internals/testing.md. -->
             <id>vmm</id>
             <goals>
               <goal>test</goal>

@@ -71,7 +71,7 @@
   </build>
 
   <profiles>
-    <!-- How much of the devices' code their own tests reach: docs/testing.md. -->
+    <!-- How much of the devices' code their own tests reach: docs/internals/testing.md. -->
     <profile>
       <id>coverage</id>
       <build>

@@ -137,7 +137,7 @@ test_part() { # name
   (cd "$root" && mvn "${maven[@]}" "${part[@]}" -Dsurefire.failIfNoSpecifiedTests=false verify) | with_stages
 }
 
-# Tests of our own VMM run on this host's KVM where that runs guests, else in a lab machine (docs/testing.md).
+# Tests of our own VMM run on this host's KVM where that runs guests, else in a lab machine (docs/internals/testing.md).
 place_vmm_tests() {
   local found="false false not asked"
   if [ "$STARDUST_HYPERVISOR" != qemu ]; then

@@ -1,6 +1,6 @@
 /*
  * Stardust's agent in a guest: runs commands, copies files, tells what the guest does. One process, one thread, one
- * connection to the host at a time; docs/formats-agent.md has the protocol.
+ * connection to the host at a time; docs/internals/formats-agent.md has the protocol.
  *
  * Whoever is at the other end owns this machine. It is still never trusted with a length.
  */

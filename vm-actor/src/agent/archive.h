@@ -1,6 +1,6 @@
 /*
  * Files and folders on their way to or from the host: this program, run as a command in the guest, writes or reads them as records.
- * docs/formats-agent.md has these.
+ * docs/internals/formats-agent.md has these.
  */
 #ifndef STARDUST_ARCHIVE_H
 #define STARDUST_ARCHIVE_H

@@ -1,4 +1,4 @@
-/* RAM that is used while the file of its base is still being filled; the files are in docs/formats-chunk.md. */
+/* RAM that is used while the file of its base is still being filled; the files are in docs/internals/formats-chunk.md. */
 #pragma once
 #include <stddef.h>
 

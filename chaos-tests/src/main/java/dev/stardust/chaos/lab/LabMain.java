@@ -52,7 +52,7 @@ public final class LabMain {
 
     /**
      * Makes a VM that stays as long as this JVM. Without one, KVM rewrites code of the lab's kernel whenever the first VM
-     * comes or the last goes, and the first local APIC of a guest is off or none is: see docs/testing.md.
+     * comes or the last goes, and the first local APIC of a guest is off or none is: see docs/internals/testing.md.
      */
     private static void holdVm() {
         KvmVm vm = KvmSystem.shared().createVm();

@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * Tells a lab that hangs from one that is slow, and wakes one that sleeps: QEMU now and then forgets that an interrupt of its
- * timer is pending (docs/testing.md), and remembers it with the next interrupt, such as one of the serial port.
+ * timer is pending (docs/internals/testing.md), and remembers it with the next interrupt, such as one of the serial port.
  */
 final class LabWatch implements ProcessCare {
     /** The cases' program says that it lives every few seconds; a kernel comes up in some 5 s on a quiet host. */

@@ -15,7 +15,7 @@ public interface LinuxCase {
 
     /**
      * CPUs of the lab that it runs in. One is enough for most, and safe: an emulated machine with two now and then runs code
-     * that the other CPU has just changed (see docs/testing.md). A case that needs more has a lab of its own.
+     * that the other CPU has just changed (see docs/internals/testing.md). A case that needs more has a lab of its own.
      */
     default int labCpus() {
         return vcpus();

@@ -61,7 +61,7 @@ final class LinuxRun implements AutoCloseable {
         return inLab ? "a lab machine" : "this host";
     }
 
-    /** Runs cases, all in one lab and one JVM. Those that fail through the lab itself get one more, see docs/testing.md. */
+    /** Runs cases, all in one lab and one JVM. Those that fail through the lab itself get one more, see docs/internals/testing.md. */
     List<Verdict> run(String name, List<LinuxCase> cases) throws IOException {
         return run(name, cases, false);
     }

@@ -61,7 +61,7 @@ public final class PowerCutLab implements AutoCloseable {
             }
             if (!done) {
                 throw new ToolException(
-                        ToolException.INTERNAL, "two labs hung, one after the other: see docs/testing.md");
+                        ToolException.INTERNAL, "two labs hung, one after the other: see docs/internals/testing.md");
             }
         }
     }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A JVM in a lab machine: takes what `java` takes, with the same files, folder, input, output and exit code.
-# What it writes to files is lost. Made by `stardust test`; see docs/testing.md.
+# What it writes to files is lost. Made by `stardust test`; see docs/internals/testing.md.
 set -uo pipefail
 # All of it ends with who started it.
 if [ -z "${STARDUST_LAB_TIED:-}" ]; then

@@ -45,7 +45,7 @@ class EverydayCommandsTest {
 
     @Test
     void whatIsOtherThanWithPodmanIsInTheUserGuide() throws Exception {
-        String guide = Files.readString(Installation.home().resolve("docs/user-guide.md"));
+        String guide = Files.readString(Installation.home().resolve("docs/guides/user-guide.md"));
         String section =
                 guide.split("\n## Coming from docker or podman\n", 2)[1].split("\n## ", 2)[0];
         List<Row> rows = Row.all();

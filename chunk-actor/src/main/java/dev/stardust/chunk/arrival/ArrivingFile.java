@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 
 /**
  * The file of a saved memory that is filled piece by piece, and the one beside it that tells its readers which pieces are there;
- * {@code docs/formats-chunk.md}. Neither is synced before the end: they serve only until the host's next boot. For any thread.
+ * {@code docs/internals/formats-chunk.md}. Neither is synced before the end: they serve only until the host's next boot. For any thread.
  */
 public final class ArrivingFile implements AutoCloseable {
     /** How its name ends. */

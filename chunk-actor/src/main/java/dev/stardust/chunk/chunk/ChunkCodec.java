@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  * Thread safe; each thread keeps its own working memory and compression context.
  */
 public final class ChunkCodec {
-    /** The zstd level that chunks are stored with unless the user asks for another; docs/performance.md has others. */
+    /** The zstd level that chunks are stored with unless the user asks for another; docs/internals/performance.md has others. */
     public static final int DEFAULT_LEVEL = 2;
 
     private static final int MAX_LEVEL = 19;

@@ -19,7 +19,7 @@ public final class FastCdc {
     /** A chunk never exceeds this, whatever the parameters. */
     public static final int MAX_CHUNK_BYTES = 64 << 10;
 
-    /** What disk images are cut with: 8, 32 and 64 KiB; docs/performance.md has what others would store. */
+    /** What disk images are cut with: 8, 32 and 64 KiB; docs/internals/performance.md has what others would store. */
     public static final FastCdc DISK = new FastCdc(8 << 10, 32 << 10, MAX_CHUNK_BYTES);
 
     private static final long SEED = 0x5374617264757374L;

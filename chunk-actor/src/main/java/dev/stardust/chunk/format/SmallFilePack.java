@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Many small files in one chunk of at most 64 KiB, each still found by its number or its hash; {@code docs/formats-chunk.md}.
+ * Many small files in one chunk of at most 64 KiB, each still found by its number or its hash; {@code docs/internals/formats-chunk.md}.
  *
  * <pre>
  *  header, 64 bytes                            entry, 40 bytes

@@ -21,7 +21,7 @@ import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
 import org.pcollections.TreePSet;
 
-/** A {@link RegistryState} as a file; the layout is in docs/formats-registry.md. */
+/** A {@link RegistryState} as a file; the layout is in docs/internals/formats-registry.md. */
 final class RegistrySnapshot {
 
     /** "STDREGSN" in ASCII. */

@@ -9,7 +9,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Transactions as log entries and their results as replies; the layout is in docs/formats-registry.md. */
+/** Transactions as log entries and their results as replies; the layout is in docs/internals/formats-registry.md. */
 final class TxnCodec {
     private static final int VERSION = 1;
 

@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.libc;
 import java.util.Locale;
 import jnr.ffi.LibraryLoader;
 
-/** The operating system of this host; {@code docs/platforms.md} tells what differs. */
+/** The operating system of this host; {@code docs/guides/platforms.md} tells what differs. */
 public enum HostSystem {
     LINUX,
     MACOS,
@@ -26,7 +26,7 @@ public enum HostSystem {
 
     /** Why something cannot be done on the others. */
     public static String needsLinux(String what) {
-        return what + " takes a host with Linux (docs/platforms.md)";
+        return what + " takes a host with Linux (docs/guides/platforms.md)";
     }
 
     /** The C library, whose numbers and structures are taken for Linux's. */

@@ -20,7 +20,7 @@ import java.util.OptionalLong;
 import java.util.zip.CRC32C;
 
 /**
- * The file beside a {@link SerialLog} that records when its bytes were written; see {@code docs/formats-vmm.md}. It is
+ * The file beside a {@link SerialLog} that records when its bytes were written; see {@code docs/internals/formats-vmm.md}. It is
  * never synced: a lost or damaged mark only makes the times coarser. Internal: not part of the supported API.
  */
 public final class SerialLogTimes {

@@ -126,7 +126,7 @@ final class TargetDriver {
         });
     }
 
-    /** Written down first: once a guest may have run here nobody takes its VM back. Unsynced: docs/decisions.md. */
+    /** Written down first: once a guest may have run here nobody takes its VM back. Unsynced: docs/internals/decisions.md. */
     CompletionStage<WorkerResult> resumeTarget(WorkerCommand.ResumeTarget command) {
         Attempt attempt = command.attempt();
         RemoteMachine machine = copies.workers

@@ -98,7 +98,7 @@ final class SimCheck {
         return kept != null && kept.kind == Kind.PAUSED && kept.version == version;
     }
 
-    /** The commit was on its way when the power of the target's machine was cut: docs/decisions.md. */
+    /** The commit was on its way when the power of the target's machine was cut: docs/internals/decisions.md. */
     private boolean lostByPower() {
         return committed()
                 .filter(a -> world.worker(a.target()).assumesStarted(a))

@@ -306,7 +306,7 @@ public final class Member implements AutoCloseable {
         if (!settings.confine()) {
             LOG.warn("--confine off: a guest that breaks out of its VM can do whatever this node can");
         } else if (!HostSystem.IS_LINUX) {
-            LOG.warn("workers are not confined on this system, and guests reach no network: see docs/platforms.md");
+            LOG.warn("workers are not confined on this system, and guests reach no network: see docs/guides/platforms.md");
         }
         return WorkerSettings.of(
                         settings.data().resolve("workers"),

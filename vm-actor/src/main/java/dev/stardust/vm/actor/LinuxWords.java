@@ -3,7 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 
-/** The command line of a Linux that is started from an image; the agent's own words are in docs/formats-agent.md. */
+/** The command line of a Linux that is started from an image; the agent's own words are in docs/internals/formats-agent.md. */
 public final class LinuxWords {
     /** What a network that QEMU makes up gives to its guest. */
     static final String QEMU_ADDRESS = "10.0.2.15/24,10.0.2.2,10.0.2.3";

@@ -7,7 +7,7 @@ import java.nio.ByteOrder;
 import java.nio.channels.ReadableByteChannel;
 
 /**
- * What travels between a host and the agent in a guest; docs/formats-agent.md. Little-endian.
+ * What travels between a host and the agent in a guest; docs/internals/formats-agent.md. Little-endian.
  *
  * <pre>
  *   0  bytes of the payload, up to 65,536

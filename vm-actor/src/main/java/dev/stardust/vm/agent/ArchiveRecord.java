@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A piece of what the agent packs and unpacks as a command in a guest: docs/formats-agent.md.
+ * A piece of what the agent packs and unpacks as a command in a guest: docs/internals/formats-agent.md.
  *
  * @param type one of those below; others are of newer agents
  */

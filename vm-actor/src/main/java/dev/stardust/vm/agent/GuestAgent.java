@@ -17,7 +17,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The agent in a guest, spoken to over one connection: docs/formats-agent.md. Every call returns at once. What the guest refuses
+ * The agent in a guest, spoken to over one connection: docs/internals/formats-agent.md. Every call returns at once. What the guest refuses
  * fails with an {@link AgentException}; so does all that is under way when the connection is lost. The guest is not trusted.
  */
 public final class GuestAgent implements AutoCloseable {

@@ -10,7 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 
-/** The first and the last bytes of a bundle, little-endian; {@code docs/formats-bundle.md} has the drawing. */
+/** The first and the last bytes of a bundle, little-endian; {@code docs/internals/formats-bundle.md} has the drawing. */
 final class BundleFormat {
     static final int HEADER_BYTES = 64;
     static final int FOOTER_BYTES = 160;

@@ -1,2 +1,2 @@
-/** A VM in one file, to be taken to other clusters: {@code docs/formats-bundle.md}. */
+/** A VM in one file, to be taken to other clusters: {@code docs/internals/formats-bundle.md}. */
 package dev.stardust.vm.bundle;

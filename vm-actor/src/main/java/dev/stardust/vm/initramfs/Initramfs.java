@@ -8,7 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** The first root of a guest that its agent boots: docs/formats-agent.md. */
+/** The first root of a guest that its agent boots: docs/internals/formats-agent.md. */
 public final class Initramfs {
     private static final String AGENT = "/dev/stardust/vm/agent/stardust-agent";
 

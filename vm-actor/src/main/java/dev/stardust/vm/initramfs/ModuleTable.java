@@ -9,7 +9,7 @@ import java.util.Map;
 
 /**
  * Which modules a guest gets, and when its agent loads them: loading one costs some milliseconds on an emulated processor, so only what the
- * devices and the root need comes before the guest is ready. docs/formats-agent.md has the format.
+ * devices and the root need comes before the guest is ready. docs/internals/formats-agent.md has the format.
  *
  * @param files the name that each module's file has in the guest, by the module, in the order in which all could be loaded
  * @param lines of the table

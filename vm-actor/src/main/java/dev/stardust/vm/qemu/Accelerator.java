@@ -22,7 +22,7 @@ public enum Accelerator {
         this.code = code;
     }
 
-    /** In a saved state; docs/formats-vmm.md. */
+    /** In a saved state; docs/internals/formats-vmm.md. */
     int code() {
         return code;
     }

@@ -17,7 +17,7 @@ final class QemuCommand {
     /** Of Debian's package qemu-system-x86. */
     static final String PROGRAM = "qemu-system-x86_64";
 
-    /** The port of the guest's agent; docs/formats-agent.md. */
+    /** The port of the guest's agent; docs/internals/formats-agent.md. */
     static final String AGENT_PORT = "dev.stardust.agent";
 
     static final String MONITOR_SOCKET = "qmp.sock";

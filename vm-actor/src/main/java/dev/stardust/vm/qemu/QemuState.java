@@ -10,7 +10,7 @@ import java.util.zip.CRC32C;
 
 /**
  * The envelope of a machine's state: QEMU's own migration stream, without RAM, and what kind of machine it is of
- * (docs/formats-vmm.md).
+ * (docs/internals/formats-vmm.md).
  *
  * @param memoryMib RAM of the machines that it fits
  * @param vcpus their number of vCPUs

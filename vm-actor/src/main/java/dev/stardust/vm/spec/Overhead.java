@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import dev.stardust.vm.qemu.Accelerator;
 
 /**
- * What a VM takes of its host's memory beside its guest's RAM, in MiB, rounded up from what was measured: docs/performance.md.
+ * What a VM takes of its host's memory beside its guest's RAM, in MiB, rounded up from what was measured: docs/internals/performance.md.
  * Placement counts it, and {@code inspect} shows what it is at the moment.
  */
 public final class Overhead {

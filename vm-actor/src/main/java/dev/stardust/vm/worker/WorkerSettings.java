@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * @param maxMachines most VMs in one shared worker; those of QEMU are fewer
  * @param startTimeout how long a worker may take until it answers
  * @param requestTimeout how long a request may take
- * @param confined whether workers may do only what they need; see {@code docs/security.md}
+ * @param confined whether workers may do only what they need; see {@code docs/internals/security.md}
  */
 public record WorkerSettings(
         Path workersDir,
@@ -31,7 +31,7 @@ public record WorkerSettings(
         Duration startTimeout,
         Duration requestTimeout,
         boolean confined) {
-    /** KVM's cost for each memory operation of a process grows with its VMs; docs/performance.md. */
+    /** KVM's cost for each memory operation of a process grows with its VMs; docs/internals/performance.md. */
     public static final int DEFAULT_MAX_MACHINES = 50;
 
     /** Each QEMU adds a dozen threads to its worker, and ends with it: a tenth of a JVM is little enough. */
@@ -46,7 +46,7 @@ public record WorkerSettings(
     /** A worker has some bitmaps of its guest's pages, of 32 KiB for each GiB: a MiB of heap is enough for so much RAM. */
     private static final int GUEST_MIB_PER_HEAP_MIB = 4096;
 
-    /** Flags of a small JVM; docs/performance.md has what it costs. */
+    /** Flags of a small JVM; docs/internals/performance.md has what it costs. */
     public static final List<String> DEFAULT_JAVA_OPTIONS = Stream.concat(
                     Stream.of(
                             "-XX:+UseSerialGC",

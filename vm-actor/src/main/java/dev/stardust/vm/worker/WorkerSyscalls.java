@@ -13,7 +13,7 @@ import java.util.stream.LongStream;
 /**
  * The system calls of a worker that listens: what a JVM, virtual machines, their devices and files take. It makes no
  * process and no socket but local ones, connects to nobody unless its VM has vsock or a network by passt, and signals nobody but itself.
- * {@code docs/security.md} tells why.
+ * {@code docs/internals/security.md} tells why.
  */
 final class WorkerSyscalls {
     /** Flags of clone(2): what every thread has, and what no thread of ours does. */

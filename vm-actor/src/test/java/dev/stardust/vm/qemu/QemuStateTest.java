@@ -16,7 +16,7 @@ class QemuStateTest {
     private static final QemuState KIND = new QemuState(16, 2, Accelerator.TCG);
     private static final byte[] STREAM = "123456789".getBytes(StandardCharsets.US_ASCII);
 
-    /** docs/formats-vmm.md; the checksum is the one that CRC32C's descriptions give for these bytes. */
+    /** docs/internals/formats-vmm.md; the checksum is the one that CRC32C's descriptions give for these bytes. */
     private static final String GOLDEN =
             "53445153 01000000 10000000 02000000 01000000 09000000 839206e3 313233343536373839";
 

@@ -148,7 +148,7 @@ class ConfinedWorkerTest {
                 assertTrue(NONSENSE.getOrDefault(attempt, Set.of(0)).contains(error), attempt + " gave " + error));
     }
 
-    /** What {@code isolation: shared} means, as docs/security.md says. */
+    /** What {@code isolation: shared} means, as docs/internals/security.md says. */
     @Test
     void aSharedWorkerReadsTheFoldersOfAllVmsButNothingElseOfTheNode() throws Exception {
         assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");

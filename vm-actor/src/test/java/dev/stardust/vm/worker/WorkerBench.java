@@ -12,7 +12,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Prints time and memory of a worker and of its VMs, for docs/performance.md. Run by hand: {@code WorkerBench CLASSPATH
+ * Prints time and memory of a worker and of its VMs, for docs/internals/performance.md. Run by hand: {@code WorkerBench CLASSPATH
  * MAIN KERNEL VMS MEMORY_MIB CONFINED JAVA_OPTION...}; KERNEL may be {@code -} for machines that are only made,
  * CONFINED is {@code true} or {@code false}.
  */

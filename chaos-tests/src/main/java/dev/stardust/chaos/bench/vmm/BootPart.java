@@ -18,7 +18,7 @@ import java.util.function.ToDoubleFunction;
 /** How long an unmodified Linux takes to boot, and with how many exits. */
 final class BootPart {
     private static final String METHOD =
-            "Debian's kernel (bzImage, quiet) with the initramfs of `docs/testing.md`, 256 MiB,"
+            "Debian's kernel (bzImage, quiet) with the initramfs of `docs/internals/testing.md`, 256 MiB,"
                     + " one vCPU, from the first KVM_RUN to the first process's first word; the contenders in turns, in one boot"
                     + " of the lab. The C program is `benchmarks/linuxvmm`: private memory, in which the kernel may use huge"
                     + " pages, or a memfd as ours. The first boot of each does not count: in ours much of the JVM is not yet"

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a balloon saves; the layout is in {@code docs/formats-virtio.md}. A request under way is no part of it: its driver
+ * What a balloon saves; the layout is in {@code docs/internals/formats-virtio.md}. A request under way is no part of it: its driver
  * has no answer yet, so it is served from its start again.
  */
 record BalloonState(int numPages, int actual, int poisonVal) {

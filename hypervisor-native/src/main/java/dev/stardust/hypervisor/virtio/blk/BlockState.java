@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a block device saves; the layout is in {@code docs/formats-virtio.md}.
+ * What a block device saves; the layout is in {@code docs/internals/formats-virtio.md}.
  *
  * @param sectors size of the disk
  * @param writeBack what the driver chose, or the device showed at first

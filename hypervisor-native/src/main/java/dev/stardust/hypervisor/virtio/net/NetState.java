@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a network device saves besides its queues; the layout is in {@code docs/formats-virtio.md}.
+ * What a network device saves besides its queues; the layout is in {@code docs/internals/formats-virtio.md}.
  *
  * @param mac 6 bytes, as the driver set it last
  * @param linkUp whether the cable is in

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a SCSI CD saves; the layout is in {@code docs/formats-virtio.md}.
+ * What a SCSI CD saves; the layout is in {@code docs/internals/formats-virtio.md}.
  *
  * @param cdbSize bytes of a CDB, as the driver chose
  * @param senseSize bytes of sense data, as the driver chose
