@@ -95,6 +95,8 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.store..",
                                     // Proxies and private certificate authorities.
                                     "dev.stardust.chunk.http..",
+                                    // The token and the lock in a node's data directory.
+                                    "dev.stardust.vm.layout..",
                                     // Backups.
                                     "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",

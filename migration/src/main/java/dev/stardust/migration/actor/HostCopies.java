@@ -17,6 +17,7 @@ import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
@@ -51,7 +52,7 @@ final class HostCopies {
     HostCopies(
             String self, Path data, String endpoint, VmHost vmHost, Workers workers, ActorRef<HostActor.Command> host) {
         this.self = self;
-        this.aeronFolder = data.resolve("run").resolve("aeron");
+        this.aeronFolder = DataLayout.aeron(data);
         this.endpoint = endpoint;
         this.vmHost = vmHost;
         this.workers = workers;

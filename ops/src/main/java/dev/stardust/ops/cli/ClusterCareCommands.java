@@ -4,6 +4,7 @@ import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -227,7 +228,7 @@ final class ClusterCareCommands {
             if (data == null) {
                 return refound(backup);
             }
-            if (!Files.exists(data.resolve("id.json"))) {
+            if (!Files.exists(DataLayout.identity(data))) {
                 throw new CliException(CliException.NOT_FOUND, data + " is no data folder of a node");
             }
             requireNoNode();
@@ -248,7 +249,7 @@ final class ClusterCareCommands {
         /** It would restore the file at some later start, when nobody thinks of it any more. */
         private void requireNoNode() throws IOException {
             try (FileChannel lock =
-                    FileChannel.open(data.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                    FileChannel.open(DataLayout.lock(data), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 if (lock.tryLock() == null) {
                     throw new CliException(
                             CliException.CONFLICT,

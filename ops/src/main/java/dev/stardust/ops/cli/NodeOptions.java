@@ -4,6 +4,7 @@ import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -116,8 +117,6 @@ final class NodeOptions {
 
     private static Path defaultTokenFile() {
         String named = CliContext.current().variable("STARDUST_TOKEN_FILE");
-        return named != null
-                ? CliContext.current().path(named)
-                : DataFolder.defaultPath().resolve("token");
+        return named != null ? CliContext.current().path(named) : DataLayout.token(DataFolder.defaultPath());
     }
 }

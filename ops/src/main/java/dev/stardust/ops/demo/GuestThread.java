@@ -1,5 +1,6 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.vm.layout.DataLayout;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +30,7 @@ public record GuestThread(int pid, int tid, boolean qemu) {
                 }
             });
         }
-        for (int pid : ProcessTable.inFolder("qemu-system", data.resolve("vms").resolve(vm))) {
+        for (int pid : ProcessTable.inFolder("qemu-system", DataLayout.vms(data).resolve(vm))) {
             ProcessTable.threads(pid).forEach((tid, name) -> {
                 if (name.startsWith(OF_QEMU)) {
                     found.add(new GuestThread(pid, tid, true));

@@ -5,6 +5,7 @@ import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.SharedFolder;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -58,12 +59,12 @@ public final class LocalCluster implements AutoCloseable {
 
         /** Where it keeps a VM. */
         public Path vmFolder(String vm) {
-            return data.resolve("vms").resolve(vm);
+            return DataLayout.vms(data).resolve(vm);
         }
 
         /** There once a guest that came by a migration was about to run. */
         public Path startedMark(String vm) {
-            return data.resolve("records").resolve(vm).resolve("started");
+            return DataLayout.records(data).resolve(vm).resolve("started");
         }
     }
 

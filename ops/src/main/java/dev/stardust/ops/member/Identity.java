@@ -1,6 +1,7 @@
 package dev.stardust.ops.member;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -28,7 +29,7 @@ public record Identity(String hostId, String cluster, String peerId, long genera
     }
 
     public static Identity loadOrCreate(Path data, String name) throws IOException {
-        Path file = data.resolve("id.json");
+        Path file = DataLayout.identity(data);
         if (Files.exists(file)) {
             return SealedJson.read(file, KIND, VERSION, Identity.class);
         }
@@ -45,7 +46,7 @@ public record Identity(String hostId, String cluster, String peerId, long genera
     }
 
     public void save(Path data) throws IOException {
-        SealedJson.write(data.resolve("id.json"), KIND, VERSION, this);
+        SealedJson.write(DataLayout.identity(data), KIND, VERSION, this);
     }
 
     public Identity inCluster(String uuid, String peer) {
@@ -66,6 +67,6 @@ public record Identity(String hostId, String cluster, String peerId, long genera
 
     /** Where that is kept. */
     public Path raftFolder(Path data) {
-        return data.resolve(generation == 0 ? "raft" : "raft-" + generation);
+        return DataLayout.raft(data, generation);
     }
 }

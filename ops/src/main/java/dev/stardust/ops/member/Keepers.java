@@ -8,6 +8,7 @@ import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.scheduler.host.Caretaker;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -27,7 +28,7 @@ public final class Keepers implements AutoCloseable {
 
     /** @param fences whether workers are processes of Linux */
     Keepers(String host, Path data, Catalog catalog, Workers workers, boolean fences) throws IOException {
-        events = new EventLog(data.resolve("events.log"), System::currentTimeMillis);
+        events = new EventLog(DataLayout.events(data), System::currentTimeMillis);
         fence = fences ? new Fence(host, catalog, workers) : null;
     }
 

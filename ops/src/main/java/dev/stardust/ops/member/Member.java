@@ -59,6 +59,7 @@ import dev.stardust.vm.actor.VmDisks;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
@@ -200,7 +201,7 @@ public final class Member implements AutoCloseable {
     private void open() throws IOException, InterruptedException {
         HostAddress self = address();
         Path data = settings.data();
-        Path probes = Files.createDirectories(data.resolve("run").resolve("kvm"));
+        Path probes = Files.createDirectories(DataLayout.kvmProbe(data));
         CompletableFuture<Hypervisors> found = CompletableFuture.supplyAsync(() -> findHypervisors(probes), blocking);
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
         aeron = opening(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
@@ -208,7 +209,7 @@ public final class Member implements AutoCloseable {
                         StreamTransport.connect(aeron.folder(), self.host() + ":" + self.aeronPort()))
                 .reserving()
                 .sealing(tlsStage().dialsTls());
-        store = opening(ChunkStore.open(data.resolve("segments")).compressing(settings.zstdLevel()));
+        store = opening(ChunkStore.open(DataLayout.segments(data)).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(temporary(settings));
         catalog.holdBy(store);
         RingView ring = new RingView();
@@ -224,8 +225,8 @@ public final class Member implements AutoCloseable {
         machineEvents = new MachineEvents(shared, arrivals, opening(new DiskMender(store, ringTier)), firstReads);
         workers =
                 opening(await("looking for running workers", Workers.open(workerSettings(), machineEvents, launcher)));
-        logs = new SerialLogs(data.resolve("vms"), blocking);
-        consoles = opening(new Consoles(data.resolve("vms"), blocking));
+        logs = new SerialLogs(DataLayout.vms(data), blocking);
+        consoles = opening(new Consoles(DataLayout.vms(data), blocking));
         SavedBoots boots = new SavedBoots(catalog, settings.fastBoot());
         guests = opening(new GuestWork(data, boots));
         Set<String> running = workers.vms();
@@ -284,7 +285,7 @@ public final class Member implements AutoCloseable {
 
     /** Takes what an import has in between. */
     public static Path temporary(Settings settings) {
-        return settings.data().resolve("tmp");
+        return DataLayout.temporary(settings.data());
     }
 
     /** Where there is no memory to share in, nothing is shared. */
@@ -306,10 +307,11 @@ public final class Member implements AutoCloseable {
         if (!settings.confine()) {
             LOG.warn("--confine off: a guest that breaks out of its VM can do whatever this node can");
         } else if (!HostSystem.IS_LINUX) {
-            LOG.warn("workers are not confined on this system, and guests reach no network: see docs/guides/platforms.md");
+            LOG.warn(
+                    "workers are not confined on this system, and guests reach no network: see docs/guides/platforms.md");
         }
         return WorkerSettings.of(
-                        settings.data().resolve("workers"),
+                        DataLayout.workers(settings.data()),
                         identity.hostId(),
                         identity.cluster(),
                         System.getProperty("java.class.path"),
@@ -331,11 +333,9 @@ public final class Member implements AutoCloseable {
         return new HostNetwork(
                 new NetworkSettings(
                         identity.hostId(),
-                        settings.data().resolve("network.json"),
+                        DataLayout.networkState(settings.data()),
                         Path.of("/run/stardust-" + bridge),
-                        settings.nat().isPasst()
-                                ? settings.data().resolve("run").resolve("passt")
-                                : null,
+                        settings.nat().isPasst() ? DataLayout.passt(settings.data()) : null,
                         bridge,
                         null,
                         true),

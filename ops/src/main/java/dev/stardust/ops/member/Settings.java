@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
@@ -119,7 +120,7 @@ public record Settings(
         Path data = Path.of(value(flags, environment, Map.of(), "--data", "/var/lib/stardust"))
                 .toAbsolutePath()
                 .normalize();
-        Map<String, String> file = NodeYaml.read(data.resolve("node.yaml"));
+        Map<String, String> file = NodeYaml.read(DataLayout.settings(data));
         String bind = value(flags, environment, file, "--bind", "127.0.0.1");
         boolean insecure =
                 value(flags, environment, file, "--insecure", "false").equals("true");
@@ -144,7 +145,7 @@ public record Settings(
                         environment,
                         file,
                         "--token-file",
-                        data.resolve("token").toString())),
+                        DataLayout.token(data).toString())),
                 onOrOff("--confine", value(flags, environment, file, "--confine", "on")),
                 Nat.parse(value(flags, environment, file, "--nat", "auto")),
                 number(

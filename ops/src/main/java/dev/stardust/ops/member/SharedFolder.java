@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
-import dev.stardust.vm.worker.WorkerRuntime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -38,7 +38,7 @@ public final class SharedFolder implements AutoCloseable {
      */
     static SharedFolder make(Path data, Path memory) throws IOException {
         removeForsaken(memory);
-        Path link = data.resolve(WorkerRuntime.SHARED);
+        Path link = DataLayout.sharedMemory(data);
         Path folder = memory.resolve(PREFIX + hash(data));
         // In this order: one without an owner is being made, one whose owner has no link to it is forsaken.
         Files.deleteIfExists(link);
@@ -65,7 +65,7 @@ public final class SharedFolder implements AutoCloseable {
 
     /** Removes that of a node that was killed, if it left one. */
     public static void removeLeft(Path data) throws IOException {
-        Path link = data.resolve(WorkerRuntime.SHARED);
+        Path link = DataLayout.sharedMemory(data);
         if (!Files.isSymbolicLink(link)) {
             return;
         }
@@ -89,7 +89,7 @@ public final class SharedFolder implements AutoCloseable {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(memory, PREFIX + "*")) {
             for (Path folder : folders) {
                 try {
-                    Path link = Path.of(Files.readString(folder.resolve(OWNER))).resolve(WorkerRuntime.SHARED);
+                    Path link = DataLayout.sharedMemory(Path.of(Files.readString(folder.resolve(OWNER))));
                     if (!Files.isSymbolicLink(link)
                             || !Files.readSymbolicLink(link).equals(folder)) {
                         FileTree.delete(folder);

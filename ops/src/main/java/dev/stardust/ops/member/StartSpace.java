@@ -2,6 +2,7 @@ package dev.stardust.ops.member;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -20,7 +21,7 @@ public final class StartSpace {
 
     /** Where Aeron's driver has its files. */
     static Path aeron(Path data) {
-        return data.resolve("run").resolve("aeron");
+        return DataLayout.aeron(data);
     }
 
     /**

@@ -8,6 +8,7 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.InProcessWorkers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,7 +40,7 @@ public final class EmbeddedNode implements AutoCloseable {
         Settings settings = Settings.parse(flags, Map.of());
         DataLock lock = DataLock.take(settings.data());
         Identity identity = Identity.loadOrCreate(settings.data(), settings.name());
-        Files.createDirectories(settings.data().resolve("run"));
+        Files.createDirectories(DataLayout.run(settings.data()));
         InProcessWorkers workers = new InProcessWorkers(WorkerMain::ops);
         return new EmbeddedNode(lock, workers, new NodeService(settings, identity, "", workers));
     }

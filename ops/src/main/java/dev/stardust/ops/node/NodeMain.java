@@ -12,6 +12,7 @@ import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StartSpace;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -58,7 +59,7 @@ public final class NodeMain {
         Departures.requireNotLeft(settings.data());
         StartSpace.require(settings.data());
         Identity identity = Identity.loadOrCreate(settings.data(), settings.name());
-        Files.createDirectories(settings.data().resolve("run"));
+        Files.createDirectories(DataLayout.run(settings.data()));
         String token = TokenFile.loadOrCreate(settings.tokenFile());
         NodeService service = new NodeService(settings, identity, token, WorkerLauncher.processes());
         ApiServer api = new ApiServer(service.routes(), service.door());

@@ -5,6 +5,7 @@ import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.vm.layout.DataLayout;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -16,7 +17,7 @@ public final class MemberRoutes {
     public static void addTo(Routes routes, Settings settings, Supplier<Member> node) {
         new ClusterRoutes(node).addTo(routes);
         new HostRoutes(settings, node).addTo(routes);
-        UploadFolder uploads = new UploadFolder(settings.data().resolve("uploads"));
+        UploadFolder uploads = new UploadFolder(DataLayout.uploads(settings.data()));
         new UploadRoutes(uploads, node).addTo(routes);
         ImageRoutes images = new ImageRoutes(settings, uploads, node);
         images.addTo(routes);

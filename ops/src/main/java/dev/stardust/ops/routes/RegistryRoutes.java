@@ -32,6 +32,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
@@ -71,7 +72,7 @@ final class RegistryRoutes {
         this.uploads = uploads;
         this.node = node;
         this.images = images;
-        layers = new LayerCache(settings.data().resolve("layers"));
+        layers = new LayerCache(DataLayout.layerCache(settings.data()));
         web = new HttpAccess(System.getenv(), settings.data());
     }
 

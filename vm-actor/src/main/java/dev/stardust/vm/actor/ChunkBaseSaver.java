@@ -33,6 +33,7 @@ import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
@@ -259,7 +260,7 @@ public final class ChunkBaseSaver implements BaseSaver {
     /** The guest stands still no longer than its worker needs to write its pages out. */
     private CompletionStage<Kept> export(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         Path folder = folder(vm.name());
-        return Pauses.take(machine, folder, data.resolve("segments"), how.disksAlone(), exportTimeout(vm))
+        return Pauses.take(machine, folder, DataLayout.segments(data), how.disksAlone(), exportTimeout(vm))
                 .handle((taken, failure) -> moment.goesOn().get().thenApply(told -> {
                     if (failure != null) {
                         throw new IllegalStateException(
@@ -369,7 +370,7 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     /** What was written out and frozen is there also when the VM is removed at the next moment. */
     private CompletionStage<Kept> secured(ResolvedSpec vm, RemoteMachine machine, Kept kept) {
-        Path safe = data.resolve("tmp").resolve("kept-" + UUID.randomUUID());
+        Path safe = DataLayout.temporary(data).resolve("kept-" + UUID.randomUUID());
         try {
             Files.createDirectories(safe.getParent());
             Files.move(kept.folder(), safe);

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.layout.DataLayout;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -29,9 +30,9 @@ public final class GuestWork implements AutoCloseable {
         loop = new ScheduledThreadPoolExecutor(1, task -> daemon(task, "guests"));
         loop.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
         threads = Executors.newCachedThreadPool(task -> daemon(task, "guests-io"));
-        agents = new GuestAgents(data.resolve("vms"), boots, loop, threads, clockMs);
+        agents = new GuestAgents(DataLayout.vms(data), boots, loop, threads, clockMs);
         sessions = new GuestSessions(agents, loop, clockMs);
-        copies = new GuestCopies(data.resolve("copies"), agents, threads, clockMs);
+        copies = new GuestCopies(DataLayout.copies(data), agents, threads, clockMs);
     }
 
     private static Thread daemon(Runnable task, String name) {

@@ -34,9 +34,8 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class HostVolumes {
     /** Their folder in the node's data. */
-    static final String FOLDER = "volumes";
-
     private static final String EXTENTS = "extents";
+
     private static final String DELTA = "delta";
 
     /** Names that no volume has. */

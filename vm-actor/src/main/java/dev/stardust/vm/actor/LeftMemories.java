@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
@@ -89,8 +90,8 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Those of the host with that data folder. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
-        this.folder = data.resolve("moved");
-        this.records = data.resolve("records");
+        this.folder = DataLayout.migrationCache(data);
+        this.records = DataLayout.records(data);
 
         this.registry = registry;
         this.catalog = catalog;

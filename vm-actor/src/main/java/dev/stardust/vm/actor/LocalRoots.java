@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -19,11 +20,11 @@ public final class LocalRoots {
 
     /** Adds those of a data folder; fails if one cannot be read. Blocks. */
     public static void addTo(Roots roots, Path data) throws IOException {
-        VmRecords records = new VmRecords(data.resolve("records"));
+        VmRecords records = new VmRecords(DataLayout.records(data));
         for (String vm : records.names()) {
             records.find(vm).ifPresent(record -> roots.add(record.spec(), "VM " + vm));
         }
-        for (Path owners : List.of(data.resolve("vms"), data.resolve(HostVolumes.FOLDER))) {
+        for (Path owners : List.of(DataLayout.vms(data), DataLayout.volumes(data))) {
             for (Path owner : list(owners)) {
                 for (Path file : list(owner)) {
                     if (MAP.matcher(file.getFileName().toString()).matches()) {

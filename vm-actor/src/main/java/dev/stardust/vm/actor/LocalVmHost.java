@@ -14,6 +14,7 @@ import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
 import dev.stardust.vm.folder.HostFolders;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
@@ -21,7 +22,6 @@ import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerRuntime;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -109,10 +109,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             SavedBoots boots,
             Executor blocking) {
         this.lazy = lazy;
-        vms = data.resolve("vms");
-        records = new VmRecords(data.resolve("records"));
-        bootFiles = new BootFiles(data.resolve(WorkerRuntime.BOOT), chunks);
-        bases = new VmBases(data.resolve("bases"), chunks, lazy);
+        vms = DataLayout.vms(data);
+        records = new VmRecords(DataLayout.records(data));
+        bootFiles = new BootFiles(DataLayout.bootFiles(data), chunks);
+        bases = new VmBases(DataLayout.bases(data), chunks, lazy);
         this.disks = disks;
         networks = new VmNetworks(network);
         this.hypervisors = hypervisors;

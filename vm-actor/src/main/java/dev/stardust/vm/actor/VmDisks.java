@@ -11,6 +11,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
@@ -52,7 +53,7 @@ public final class VmDisks {
         this.shared = shared;
         this.arrivals = arrivals;
         this.firstReads = firstReads;
-        volumes = new HostVolumes(data.resolve(HostVolumes.FOLDER), store, chunks, arrivals);
+        volumes = new HostVolumes(DataLayout.volumes(data), store, chunks, arrivals);
     }
 
     /** The disks that outlive VMs. */

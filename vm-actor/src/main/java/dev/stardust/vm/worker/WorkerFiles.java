@@ -3,6 +3,7 @@ package dev.stardust.vm.worker;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.Programs;
 import dev.stardust.vm.qemu.QemuFiles;
@@ -115,12 +116,12 @@ final class WorkerFiles {
             }
         }
         Path data = settings.workersDir().getParent();
-        Path vms = data.resolve("vms");
+        Path vms = DataLayout.vms(data);
         if (Files.exists(TUN)) {
             // Without rights over networks it opens taps that are there, and makes none.
             files.device(TUN);
         }
-        Path shared = data.resolve(WorkerRuntime.SHARED);
+        Path shared = DataLayout.sharedMemory(data);
         if (Files.isDirectory(shared)) {
             files.read(shared);
         }
@@ -142,11 +143,11 @@ final class WorkerFiles {
         if (only == null || only.qemu() == null || only.qemu() == Accelerator.KVM) {
             files.device(KVM);
         }
-        return files.read(made(data.resolve("segments")))
-                .read(made(data.resolve("bases")))
-                .read(made(data.resolve(WorkerRuntime.BOOT)))
+        return files.read(made(DataLayout.segments(data)))
+                .read(made(DataLayout.bases(data)))
+                .read(made(DataLayout.bootFiles(data)))
                 // Not its folder aeron: a restarted node makes that anew.
-                .write(made(data.resolve("run")))
+                .write(made(DataLayout.run(data)))
                 .write(made(only == null ? vms : use.spare() ? SpareFolder.of(folder) : vms.resolve(only.vm())))
                 .write(folder);
     }

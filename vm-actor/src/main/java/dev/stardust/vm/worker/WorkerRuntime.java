@@ -6,6 +6,7 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.sandbox.Seccomp;
 import dev.stardust.vm.disk.DiskOpener;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
 import java.io.IOException;
@@ -20,10 +21,10 @@ public final class WorkerRuntime {
     static final String SOCKET_NAME = "sock";
 
     /** The link in a node's data to where disks are in memory, once for all. */
-    public static final String SHARED = "shared";
+    public static final String SHARED = DataLayout.SHARED_MEMORY;
 
     /** The folder in a node's data that kernels and initrds are in which several VMs start with. */
-    public static final String BOOT = "boot";
+    public static final String BOOT = DataLayout.BOOT_FILES;
 
     /** The property that tells a worker to limit its system calls; with this value all but connections. */
     static final String CONFINED = "stardust.confined";
@@ -58,7 +59,7 @@ public final class WorkerRuntime {
      */
     public static void run(Path workerDir, Map<String, WorkerOp> extensions) throws IOException, InterruptedException {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
-        try (DiskOpener disks = new DiskOpener(data.resolve("segments"), data.resolve(SHARED));
+        try (DiskOpener disks = new DiskOpener(DataLayout.segments(data), DataLayout.sharedMemory(data));
                 ReadyCores cores = new ReadyCores(READY_DELAY_MS)) {
             if (Files.isDirectory(SpareFolder.of(workerDir))) {
                 warmUp();

@@ -12,6 +12,7 @@ import dev.stardust.chunk.offline.VolumeStreams;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
 import java.io.IOException;
@@ -38,7 +39,7 @@ class HostVolumesTest {
     void open() throws IOException {
         store = ChunkStore.open(data.resolve("segments"));
         opener = new DiskOpener(data.resolve("segments"));
-        volumes = new HostVolumes(data.resolve(HostVolumes.FOLDER), store, null, null);
+        volumes = new HostVolumes(DataLayout.volumes(data), store, null, null);
     }
 
     @AfterEach

@@ -1,0 +1,139 @@
+package dev.stardust.vm.layout;
+
+import java.nio.file.Path;
+
+/**
+ * The paths in a node's data directory. They are part of the stored format: nodes and workers of other versions use
+ * the same ones. Internal: not part of the supported API.
+ */
+public final class DataLayout {
+    public static final String SHARED_MEMORY = "shared";
+    public static final String BOOT_FILES = "boot";
+
+    private DataLayout() {}
+
+    /** The node's identity. */
+    public static Path identity(Path data) {
+        return data.resolve("id.json");
+    }
+
+    /** The node's settings. */
+    public static Path settings(Path data) {
+        return data.resolve("node.yaml");
+    }
+
+    /** The API token, unless the settings name another file. */
+    public static Path token(Path data) {
+        return data.resolve("token");
+    }
+
+    /** Locked by the running node. */
+    public static Path lock(Path data) {
+        return data.resolve("lock");
+    }
+
+    /** The events of this host. */
+    public static Path events(Path data) {
+        return data.resolve("events.log");
+    }
+
+    /** Private certificate authorities of image registries, by host name. */
+    public static Path certificates(Path data) {
+        return data.resolve("certs.d");
+    }
+
+    /** The bridges and firewall rules that the node has set up. */
+    public static Path networkState(Path data) {
+        return data.resolve("network.json");
+    }
+
+    /** The chunk store. */
+    public static Path segments(Path data) {
+        return data.resolve("segments");
+    }
+
+    /** One directory per VM, with its disk layers, sockets and serial log. */
+    public static Path vms(Path data) {
+        return data.resolve("vms");
+    }
+
+    /** One directory per VM, with the host's record of it. */
+    public static Path records(Path data) {
+        return data.resolve("records");
+    }
+
+    /** One directory per volume. */
+    public static Path volumes(Path data) {
+        return data.resolve("volumes");
+    }
+
+    /** Saved memory, assembled from chunks. */
+    public static Path bases(Path data) {
+        return data.resolve("bases");
+    }
+
+    /** Kernels and initrds, assembled from chunks. */
+    public static Path bootFiles(Path data) {
+        return data.resolve(BOOT_FILES);
+    }
+
+    /** Memory of migrated VMs, kept so that a later migration sends fewer pages. */
+    public static Path migrationCache(Path data) {
+        return data.resolve("moved");
+    }
+
+    /** One directory per worker process. */
+    public static Path workers(Path data) {
+        return data.resolve("workers");
+    }
+
+    /** A link to the directory in shared memory through which workers get chunks. */
+    public static Path sharedMemory(Path data) {
+        return data.resolve(SHARED_MEMORY);
+    }
+
+    /** Layers that were pulled from image registries. */
+    public static Path layerCache(Path data) {
+        return data.resolve("layers");
+    }
+
+    /** Files in transit to or from guests. */
+    public static Path copies(Path data) {
+        return data.resolve("copies");
+    }
+
+    /** Images in transit from clients. */
+    public static Path uploads(Path data) {
+        return data.resolve("uploads");
+    }
+
+    /** Temporary files of the running node. */
+    public static Path temporary(Path data) {
+        return data.resolve("tmp");
+    }
+
+    /** Sockets and other files of running processes. */
+    public static Path run(Path data) {
+        return data.resolve("run");
+    }
+
+    /** Aeron's buffers, where they are not in shared memory. */
+    public static Path aeron(Path data) {
+        return run(data).resolve("aeron");
+    }
+
+    /** Files of the KVM probe. */
+    public static Path kvmProbe(Path data) {
+        return run(data).resolve("kvm");
+    }
+
+    /** Sockets of passt. */
+    public static Path passt(Path data) {
+        return run(data).resolve("passt");
+    }
+
+    /** The Raft log and snapshots. Each recovery from a lost majority starts a new generation. */
+    public static Path raft(Path data, long generation) {
+        return data.resolve(generation == 0 ? "raft" : "raft-" + generation);
+    }
+}
