@@ -3,7 +3,7 @@
 readonly LIB="$root/ops/target/lib"
 readonly STAMP="$root/ops/target/stardust-build"
 
-# Sources, not their folders' times: an editor's swap file must not cause a build.
+# Compares the times of files, not of directories: an editor's swap file must not cause a build.
 newer_sources() { # stamp, path patterns...
   local stamp=$1
   shift
@@ -29,7 +29,7 @@ build() { # [command...]
     return
   fi
   preflight_build
-  echo "stardust: building (the first time fetches libraries from Maven Central)"
+  echo "stardust: building (the first build downloads libraries from Maven Central)"
   local start=$SECONDS
   rm -f "$STAMP"
   (cd "$root" && mvn -B -q -T 2 -Dmaven.test.skip=true -pl ops -am package) || {
@@ -53,7 +53,7 @@ build_tests() {
 
 # Explicit and sorted: the class archive is valid for exactly one class path.
 class_path() {
-  # Bouncy Castle last: its jars are large, and each class that is looked for behind one would open it.
+  # Bouncy Castle last: its jars are large, and every lookup of a class in a later jar would open them.
   local jar first=() last=()
   for jar in "$root"/ops/target/ops-*.jar "$LIB"/*.jar; do
     if [[ ${jar##*/} == bc*-jdk* ]]; then last+=("$jar"); else first+=("$jar"); fi
@@ -65,8 +65,8 @@ java_bin() {
   if [ -n "${JAVA_HOME:-}" ] && [ -x "$JAVA_HOME/bin/java" ]; then printf '%s' "$JAVA_HOME/bin/java"; else printf java; fi
 }
 
-# With class archives the CLI answers within 300 ms and nodes and workers start faster; without them only slower. They
-# come from a rehearsal on two nodes of its own, half a minute long.
+# Class data archives (CDS) make the CLI, nodes and workers start faster, and are optional. They are recorded in a
+# training run on two temporary nodes, which takes half a minute.
 dump_class_archives() {
   local archives="$root/ops/target/archives" log="$root/ops/target/rehearsal.log"
   rm -rf "$archives"
@@ -80,10 +80,10 @@ dump_class_archives() {
     sed -i '/^@lambda-proxy.*picocli/d' "$archives/cli.classes" &&
     "$(java_bin)" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$archives/cli.classes" \
       -XX:SharedArchiveFile="$archives/cli.jsa" -cp "$class_path"; } >"$log" 2>&1 ||
-    echo "stardust: no class archives, programs start slower; see $log" >&2
+    echo "stardust: cannot create the Java class archives, so commands and nodes will start more slowly; see $log" >&2
 }
 
-# The main version of Java; java itself would take a tenth of a second to say it.
+# Prints Java's major version. Reads the release file, because 'java -version' takes a tenth of a second.
 java_version() {
   local home=${JAVA_HOME:-} line
   { [ -n "$home" ] && [ -x "$home/bin/java" ]; } || home=$(readlink -f "$(command -v java)")
@@ -100,7 +100,7 @@ java_version() {
   done <"$home/release"
 }
 
-# From version 24 on Java warns of native functions and memory unless it is told that they may be used.
+# From version 24 on Java warns about native functions and memory unless these flags allow them.
 access_flags=()
 if [ "$(java_version)0" -ge 240 ]; then
   access_flags=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
@@ -110,8 +110,8 @@ fi
 # For Agrona, which reads and writes native memory.
 native_flags=(--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-opens=java.base/java.util.zip=ALL-UNNAMED)
 
-# Java's libraries are unpacked into the folder for temporary files and loaded from there: not where hardened hosts mount
-# that noexec. No program is started for it, since each command passes here.
+# Native libraries are unpacked into the temporary directory and loaded from there, so it must not be mounted noexec.
+# Every command runs this function, so it starts no process.
 temp_folder() { # table of mounts
   local folder where options mounted longest
   for folder in "${TMPDIR:-/tmp}" "${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/stardust" /var/tmp "$root/ops/target/tmp"; do
@@ -130,15 +130,15 @@ temp_folder() { # table of mounts
         ;;
     esac
   done
-  echo "stardust: all folders for temporary files are mounted noexec: set TMPDIR to one that is not" >&2
+  echo "stardust: cannot load native libraries: all temporary directories are mounted noexec. Set TMPDIR to a directory that is not." >&2
   exit 6
 }
 temp_folder /proc/self/mounts
 
 cli_flags=("${access_flags[@]}" "@$root/scripts/cli.options" -Djava.io.tmpdir="$temp" -Dstardust.home="$root")
 
-# What works on data needs the second compiler, for what is hottest only: it runs for seconds. Logging takes a quarter of a
-# second to begin, and what it would say the commands say.
+# Commands that process data run for seconds, so their hottest code needs the C2 compiler. Logging is off: it takes a
+# quarter of a second to start, and the commands print the same information.
 bulk_flags=(-XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
   -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000
   -Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider -Dslf4j.internal.verbosity=WARN)
@@ -146,12 +146,12 @@ bulk_flags=(-XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=4 -XX:Tier4Invoc
 # Scripts parse the output of these JVMs, so JVM warnings must not go to standard output, which is their default.
 tool_flags=("${access_flags[@]}" "${native_flags[@]}" -Xlog:disable -Xlog:all=warning:stderr)
 
-# A main class of chaos-tests that is no command.
+# Runs a main class of chaos-tests that is not a command.
 java_tool() { # class, arguments
   "$(java_bin)" "${tool_flags[@]}" -cp "$root/chaos-tests/target/classes:$(cat "$root/ops/target/classpath")" "$@"
 }
 
-run_java() { # what, arguments of the command line
+run_java() { # program, command-line arguments
   local what=$1
   shift
   case "$what" in

@@ -1,27 +1,27 @@
-# What must be there before anything is installed or built; sourced by the launcher. Takes well under a second.
-# Problems are one line each with the command that mends them; as root they are mended, otherwise exit code 6.
+# Checks the host before anything is installed or built; sourced by the launcher. Takes well under a second.
+# Each problem is printed with the command that fixes it. As root it is fixed if possible; otherwise the exit code is 6.
 
 readonly EXIT_REFUSED=6
-# Not exported: a node would take it for an order that goes over its node.yaml.
+# Not exported: a node would treat it as an override of its node.yaml.
 STARDUST_HYPERVISOR=${STARDUST_HYPERVISOR:-auto}
 preflight_failed=
 
-problem() { # what, mend
-  printf 'stardust: %s\n  mend it with: %s\n' "$1" "$2" >&2
+problem() { # problem, remedy
+  printf 'stardust: %s\n  fix it with: %s\n' "$1" "$2" >&2
   preflight_failed=1
 }
 
-# What is said of a machine whose KVM is of no use, and nothing of any other.
+# Prints why KVM cannot be used, or nothing if it can.
 kvm_missing() {
   local dev=${STARDUST_KVM_DEVICE:-/dev/kvm}
   if [ ! -e "$dev" ]; then
     printf '%s is missing: this machine has no KVM, or its module is not loaded\n' "$dev"
   elif [ ! -r "$dev" ] || [ ! -w "$dev" ]; then
-    printf '%s may not be opened by %s: owner %s, mode %s\n' "$dev" "$(id -un)" "$(stat -c '%U:%G' "$dev")" "$(stat -c '%a' "$dev")"
+    printf '%s cannot be opened by user %s: owner %s, mode %s\n' "$dev" "$(id -un)" "$(stat -c '%U:%G' "$dev")" "$(stat -c '%a' "$dev")"
   fi
 }
 
-kvm_mend() {
+kvm_remedy() {
   local dev=${STARDUST_KVM_DEVICE:-/dev/kvm}
   if [ ! -e "$dev" ]; then
     printf '%s\n' "sudo modprobe kvm_amd || sudo modprobe kvm_intel   (in a cloud VM: choose a type with nested virtualization)"
@@ -30,7 +30,7 @@ kvm_mend() {
   fi
 }
 
-# Guests run on QEMU where there is no KVM, unless somebody orders KVM. With an order for QEMU nobody looks.
+# Without KVM guests run on QEMU, unless the user asked for KVM. If the user asked for QEMU, KVM is not checked.
 preflight_kvm() {
   local missing
   [ "$STARDUST_HYPERVISOR" != qemu ] || return 0
@@ -38,29 +38,29 @@ preflight_kvm() {
   missing=$(kvm_missing)
   [ -n "$missing" ] || return 0
   if [ "$STARDUST_HYPERVISOR" = kvm ]; then
-    problem "$missing" "$(kvm_mend)   (or let QEMU run the guests: --hypervisor auto)"
+    problem "$missing" "$(kvm_remedy)   (or let QEMU run the guests: --hypervisor auto)"
   else
     printf 'stardust: %s; guests run on QEMU, which is slower\n' "$missing" >&2
   fi
 }
 
-# What a build takes beside programs that are there.
+# Checks the architecture, tool versions and disk space that a build needs.
 preflight_build() {
   local machine maven java
   machine=$(uname -m)
-  [ "$machine" = x86_64 ] || problem "this machine is $machine; guests and VMM are for x86-64" "use a machine with an x86-64 processor"
+  [ "$machine" = x86_64 ] || problem "this machine is $machine; Stardust's guests and VMM need x86-64" "use a machine with an x86-64 processor"
   if command -v mvn >/dev/null; then
     maven=$(mvn -v 2>/dev/null | sed -n 's/\x1b\[[0-9;]*m//g; s/^Apache Maven \([0-9.]*\).*/\1/p')
     case "$maven" in
       3.[0-5].* | 3.6.[0-2] | [12].* | 4.*)
-        problem "Maven $maven will not do: 3.6.3 to 3.9 will" "put such a Maven first in PATH (https://maven.apache.org/download.cgi)"
+        problem "Maven $maven is not supported: version 3.6.3 to 3.9 is required" "put a supported Maven first in PATH (https://maven.apache.org/download.cgi)"
         ;;
     esac
   fi
   if command -v javac >/dev/null || [ -n "${JAVA_HOME:-}" ]; then
     java=$("${JAVA_HOME:+$JAVA_HOME/bin/}javac" -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')
     if [ "${java:-0}" -lt 17 ] || [ "${java:-0}" -gt 25 ]; then
-      problem "the JDK is of version ${java:-unknown}; 17 to 25 will do" "export JAVA_HOME=/folder/of/such/a/jdk   (Debian: openjdk-17-jdk-headless)"
+      problem "JDK ${java:-unknown} is not supported: version 17 to 25 is required" "export JAVA_HOME=/path/to/jdk   (Debian: openjdk-17-jdk-headless)"
     fi
   fi
   preflight_disk "$root" "${STARDUST_NEED_DISK_MIB:-5000}"
@@ -71,7 +71,7 @@ preflight_memory() {
   local need_mib=${STARDUST_NEED_MEMORY_MIB:-4000} have_kib
   have_kib=$(awk '/^MemAvailable:/{print $2}' /proc/meminfo)
   if [ "$((have_kib / 1024))" -lt "$need_mib" ]; then
-    problem "$((have_kib / 1024)) MiB of memory available, $need_mib MiB needed" "end other programs, or use a larger machine"
+    problem "$((have_kib / 1024)) MiB of memory available, $need_mib MiB needed" "stop other programs, or use a larger machine"
   fi
 }
 
@@ -79,7 +79,7 @@ preflight_disk() { # folder, MiB
   local have_kib
   have_kib=$(df -Pk "$1" | awk 'NR==2{print $4}')
   if [ "$((have_kib / 1024))" -lt "$2" ]; then
-    problem "$((have_kib / 1024)) MiB free below $1, $2 MiB needed" "df -h $1   (and free some space)"
+    problem "$((have_kib / 1024)) MiB free in $1, $2 MiB needed" "df -h $1   (and free some space)"
   fi
 }
 
@@ -92,17 +92,17 @@ preflight_shm() {
 preflight_tmp() {
   local dir=${TMPDIR:-/tmp} file
   if ! file=$(mktemp "$dir/stardust-exec.XXXXXX" 2>/dev/null); then
-    problem "the temp folder $dir is not writable" "export TMPDIR=/a/folder/you/may/write"
+    problem "the temporary directory $dir is not writable" "export TMPDIR=/path/to/writable/directory"
     return
   fi
   printf '#!/bin/sh\nexit 0\n' >"$file"
   chmod 700 "$file"
-  "$file" 2>/dev/null || problem "the temp folder $dir is mounted noexec: native libraries cannot be loaded from it" \
+  "$file" 2>/dev/null || problem "the temporary directory $dir is mounted noexec: native libraries cannot be loaded from it" \
     "export TMPDIR=\$HOME/.cache && mkdir -p \$TMPDIR   (or: sudo mount -o remount,exec $dir)"
   rm -f "$file"
 }
 
-# Prints the Debian packages that are needed for a purpose and not there yet.
+# Prints the Debian packages that are needed for a purpose and not installed yet.
 missing_packages() { # purpose
   local wanted=()
   command -v javac >/dev/null || wanted+=(openjdk-17-jdk-headless)
@@ -113,7 +113,7 @@ missing_packages() { # purpose
   command -v setsid >/dev/null || wanted+=(util-linux)
   case "$1" in
     node | demo | test | soak | bench)
-      # For images and kernels; mmdebstrap of who is not root makes namespaces by uidmap.
+      # For images and kernels; without root, mmdebstrap needs uidmap to create namespaces.
       command -v mmdebstrap >/dev/null || wanted+=(mmdebstrap)
       command -v mkfs.ext4 >/dev/null || [ -x /usr/sbin/mkfs.ext4 ] || wanted+=(e2fsprogs)
       command -v busybox >/dev/null || wanted+=(busybox-static)
@@ -134,7 +134,7 @@ missing_packages() { # purpose
   esac
   case "$1" in
     node | test)
-      # For folders of the host in guests: on Debian 12 it comes with QEMU. Others than root are told when they want one.
+      # For host directories; on Debian 12 it comes with QEMU. Other users than root get an error when they first need it.
       if [ ! -x /usr/lib/qemu/virtiofsd ] && [ ! -x /usr/libexec/virtiofsd ] && { [ "$1" = test ] || [ "$(id -u)" -eq 0 ]; }; then
         if apt-cache show virtiofsd >/dev/null 2>&1; then wanted+=(virtiofsd); fi
       fi
@@ -196,7 +196,7 @@ missing_packages() { # purpose
   esac
   case "$1" in
     bench | test)
-      # For the lab machine and its guests; its kernel comes unpacked, not installed.
+      # For the lab machine and its guests; its kernel is only unpacked, not installed.
       [ -e /usr/share/seabios/bios-256k.bin ] || wanted+=(seabios)
       ;;
   esac
@@ -209,12 +209,12 @@ preflight_tools() { # purpose
   packages=${packages% }
   [ -n "$packages" ] || return 0
   if ! command -v apt-get >/dev/null; then
-    problem "programs are missing and this is no Debian: $packages" "install the like-named packages of your distribution"
+    problem "required packages are missing, and this system has no apt-get: $packages" "install the equivalent packages of your distribution"
   elif [ "$(id -u)" -ne 0 ]; then
     problem "Debian packages are missing: $packages" "sudo apt-get update && sudo apt-get install -y --no-install-recommends $packages"
   else
     echo "stardust: installing $packages" >&2
-    # The tests start one of their own; Debian's would serve everybody from now on.
+    # The tests start their own image registry; Debian's service would otherwise start and listen on all addresses.
     if [[ $packages == *docker-registry* && -d /run/systemd/system ]]; then systemctl mask docker-registry >&2 || true; fi
     # shellcheck disable=SC2086
     { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages; } \
@@ -224,11 +224,11 @@ preflight_tools() { # purpose
     }
     [ -n "$preflight_failed" ] || rm -f /tmp/stardust-apt.$$.log
   fi
-  # A node does without them what it can, and says what it lacks when it is asked for it.
+  # A node starts without them, and reports a missing program when a request needs it.
   [ -z "$preflight_failed" ] || [ "$1" = node ] || exit "$EXIT_REFUSED"
 }
 
-# A node is started wherever it may be of use.
+# Memory and disk space are not checked: a small host can still be a useful node.
 preflight_node() {
   preflight_kvm
   preflight_tools node
@@ -237,7 +237,7 @@ preflight_node() {
 preflight() { # purpose
   preflight_machine "$1"
   if [ "$(id -u)" -eq 0 ] && [ -n "$preflight_failed" ]; then
-    preflight_mend "$1"
+    preflight_fix "$1"
   fi
   [ -z "$preflight_failed" ] || exit "$EXIT_REFUSED"
   preflight_tools "$1"
@@ -251,9 +251,9 @@ preflight_machine() { # purpose
   preflight_tmp
 }
 
-# Root mends what can be mended by a command, then looks again once.
-preflight_mend() { # purpose
-  echo "stardust: running as root, trying to mend it" >&2
+# As root, fixes what a command can fix, then checks once more.
+preflight_fix() { # purpose
+  echo "stardust: running as root, trying to fix it" >&2
   if [ ! -d /dev/shm ]; then mkdir -p /dev/shm && mount -t tmpfs -o mode=1777 tmpfs /dev/shm || true; fi
   preflight_failed=
   preflight_machine "$1"

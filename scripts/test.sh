@@ -36,7 +36,7 @@ run_tests() { # test or soak, arguments
   if [ -n "$soak" ]; then
     maven+=('-DexcludedGroups=!soak')
   elif [[ $only == *Test* || -n ${STARDUST_LINUX_CASES:-} ]]; then
-    maven+=(-DexcludedGroups=nothing) # What is asked for by its name runs whole.
+    maven+=(-DexcludedGroups=nothing) # A test that is selected by name runs with its soak cases.
   fi
   if [ -z "$only" ]; then
     test_all || status=1
@@ -48,7 +48,7 @@ run_tests() { # test or soak, arguments
   return "$status"
 }
 
-# All tests, also when some fail: the summary lists those. The modules' tests wait much, so a second lane runs beside them.
+# All tests, also when some fail: the summary lists those. The modules' tests mostly wait, so a second lane runs beside them.
 test_all() {
   local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
   maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true)
@@ -100,15 +100,15 @@ test_beside() {
   return "$status"
 }
 
-# Some sandboxes bind the device of pseudo terminals alone, and the kernel then finds no folder of them beside it.
+# Some sandboxes bind-mount only /dev/ptmx, and the kernel then cannot find the devpts directory next to it.
 require_terminals() { # the command line
   ! (: <>/dev/ptmx) 2>/dev/null || return 0
-  local mend='mount --bind /dev/pts/ptmx /dev/ptmx'
-  if unshare --mount sh -c "$mend && : <>/dev/ptmx" 2>/dev/null; then
-    echo "stardust: /dev/ptmx opens no terminal: the tests get /dev/pts/ptmx in its place, in mounts of their own"
-    exec unshare --mount sh -c "$mend"' && exec "$@"' sh "$root/stardust" "$@"
+  local fix='mount --bind /dev/pts/ptmx /dev/ptmx'
+  if unshare --mount sh -c "$fix && : <>/dev/ptmx" 2>/dev/null; then
+    echo "stardust: /dev/ptmx cannot open terminals, so the tests use /dev/pts/ptmx in a private mount namespace"
+    exec unshare --mount sh -c "$fix"' && exec "$@"' sh "$root/stardust" "$@"
   fi
-  echo "stardust: the tests need pseudo terminals, and /dev/ptmx opens none: mount devpts at /dev/pts, then $mend" >&2
+  echo "stardust: the tests need pseudo terminals, but /dev/ptmx cannot open any. Mount devpts at /dev/pts, then run: $fix" >&2
   exit "$EXIT_REFUSED"
 }
 
@@ -139,10 +139,10 @@ test_part() { # name
 
 # Tests of our own VMM run on this host's KVM where that runs guests, else in a lab machine (docs/internals/testing.md).
 place_vmm_tests() {
-  local found="false false not asked"
+  local found="false false not checked"
   if [ "$STARDUST_HYPERVISOR" != qemu ]; then
     found=$(timeout 20 "$(java_bin)" "${tool_flags[@]}" -cp "$(cat "$root/ops/target/classpath")" \
-      dev.stardust.hypervisor.machine.KvmProof 2>/dev/null) || found="false false it could not be tried"
+      dev.stardust.hypervisor.machine.KvmProof 2>/dev/null) || found="false false the probe failed"
   fi
   case "$STARDUST_HYPERVISOR $found" in
     kvm* | auto\ true*)
@@ -163,7 +163,7 @@ place_vmm_tests() {
   esac
 }
 
-# So that the last line tells where a machine was that ended without a word.
+# Prints the stage with memory and load, so that the last line shows the state of a machine that crashed.
 stage() {
   local available load
   available=$(awk '/^MemAvailable:/{print int($2 / 1024)}' /proc/meminfo)
@@ -171,7 +171,7 @@ stage() {
   printf 'stardust: %s: %s; %s MiB of memory available, load %s\n' "$(date +%H:%M:%S)" "$1" "$available" "$load"
 }
 
-# Tells each stage of Maven's output.
+# Passes Maven's output through and announces each stage.
 with_stages() {
   local line part='--- .*surefire.*:test \((.*)\) @ ([a-z-]+) ---'
   while IFS= read -r line; do

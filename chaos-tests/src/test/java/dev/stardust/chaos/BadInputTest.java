@@ -211,7 +211,7 @@ class BadInputTest {
         Files.setPosixFilePermissions(folder, java.nio.file.attribute.PosixFilePermissions.fromString("rwxr-xr-x"));
         Path device = Files.createFile(folder.resolve("kvm"));
         Files.setPosixFilePermissions(device, java.nio.file.attribute.PosixFilePermissions.fromString("rw-------"));
-        preflight(device).refused(REFUSED, device + " may not be opened", "usermod -aG", "chmod 666 " + device);
+        preflight(device).refused(REFUSED, device + " cannot be opened by user", "usermod -aG", "chmod 666 " + device);
         preflight(folder.resolve("absent-kvm")).refused(REFUSED, "absent-kvm is missing", "modprobe");
     }
 

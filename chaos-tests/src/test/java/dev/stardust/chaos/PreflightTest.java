@@ -85,7 +85,9 @@ class PreflightTest {
         for (String old : new String[] {"3.5.4", "3.6.2", "4.0.0"}) {
             Answer maven = without("/dev/absent", "mvn() { echo 'Apache Maven " + old + " (abc)'; }; preflight_build");
             assertEquals(REFUSED, maven.code());
-            assertTrue(maven.said().contains("Maven " + old + " will not do: 3.6.3 to 3.9 will"), maven::said);
+            assertTrue(
+                    maven.said().contains("Maven " + old + " is not supported: version 3.6.3 to 3.9 is required"),
+                    maven::said);
         }
         Answer fit = without("/dev/absent", "mvn() { echo 'Apache Maven 3.6.3'; }; preflight_build");
         assertEquals(new Answer(0, "went on\n"), fit);
@@ -93,7 +95,7 @@ class PreflightTest {
             Answer jdk = without(
                     "/dev/absent", "unset JAVA_HOME; javac() { echo 'javac " + version + "'; }; preflight_build");
             assertEquals(REFUSED, jdk.code());
-            assertTrue(jdk.said().contains("17 to 25 will do"), jdk::said);
+            assertTrue(jdk.said().contains("is not supported: version 17 to 25 is required"), jdk::said);
         }
     }
 
@@ -132,7 +134,7 @@ class PreflightTest {
         Answer node = without("/dev/absent", noRights + "preflight_tools node");
         assertEquals(0, node.code());
         assertTrue(node.said().contains("qemu-system-x86"), node::said);
-        assertTrue(node.said().contains("mend it with: "), node::said);
+        assertTrue(node.said().contains("fix it with: "), node::said);
         assertEquals(
                 REFUSED,
                 without("/dev/absent", noRights + "preflight_tools demo").code());
@@ -175,6 +177,6 @@ class PreflightTest {
         Files.writeString(mounts, "/dev/vda / ext4 rw,noexec 0 0\n");
         Answer refused = without("/dev/absent", choose.formatted("TMPDIR=/tmp"));
         assertEquals(REFUSED, refused.code());
-        assertTrue(refused.said().contains("set TMPDIR to one that is not"), refused::said);
+        assertTrue(refused.said().contains("Set TMPDIR to a directory that is not"), refused::said);
     }
 }

@@ -48,7 +48,7 @@ final class StoreLauncherTest {
         String launcher = Report.home().resolve("stardust").toString();
         assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "volume", "export"))
                 .contains("Usage: stardust volume export"));
-        assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "soak")).contains("stardust soak NAME"));
+        assertTrue(External.run(TIMEOUT_S, List.of(launcher, "help", "soak")).contains("  soak NAME "));
     }
 
     private String stardust(String area, String verb, String... rest) {
