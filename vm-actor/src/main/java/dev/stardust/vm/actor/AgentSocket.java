@@ -16,13 +16,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
 /**
- * Where a host reaches the agent of a guest: in the VM's folder either the host's end of a virtio-serial port, or the guest's
- * sockets, of which the agent's is one.
+ * Connects the node to a VM's guest agent. The connection uses a Unix socket in the VM's directory: either the host
+ * side of a virtio-serial port, or the VM's vsock socket.
  */
 public final class AgentSocket {
     static final String PORT = "agent.sock";
 
-    /** The guest's sockets. */
+    /** File name of the Unix socket that leads to the guest's vsock ports. */
     public static final String VSOCK = "vsock.sock";
 
     private static final String CONNECT = "CONNECT 5252\n";
@@ -30,22 +30,24 @@ public final class AgentSocket {
     private static final int MAX_ANSWER_BYTES = 64;
 
     /**
-     * What is written to a port before the guest opens it waits there, so that an agent that comes up later still answers in time.
+     * Data written to a port is buffered until the guest opens it, so an agent that starts late can still respond in
+     * time.
      */
     private static final long ANSWER_TIMEOUT_MS = 10_000;
 
     private AgentSocket() {}
 
-    /** Whether there is one. */
-    static boolean isIn(Path folder) {
+    /** Returns whether the directory has a socket that can lead to an agent. */
+    static boolean existsIn(Path folder) {
         return Files.exists(folder.resolve(PORT)) || Files.exists(folder.resolve(VSOCK));
     }
 
     /**
-     * Connects and greets. A connection whose greeting is not answered is closed, and what it sent goes with it.
+     * Connects and performs the handshake. If the agent does not respond, the connection is closed and its data is
+     * discarded.
      *
-     * @param folder the VM's, in which the socket is
-     * @param threads where sockets may be waited for
+     * @param folder the VM's directory, which contains the socket
+     * @param threads executor for blocking socket calls
      */
     public static CompletionStage<GuestAgent> connect(Path folder, String vm, Executor threads) {
         return CompletableFuture.supplyAsync(
@@ -67,7 +69,7 @@ public final class AgentSocket {
         }
         SocketChannel channel = connected(folder.resolve(VSOCK));
         try {
-            ask(channel);
+            requestAgentPort(channel);
             return blocking(channel);
         } catch (IOException e) {
             channel.close();
@@ -75,13 +77,16 @@ public final class AgentSocket {
         }
     }
 
-    /** Without waiting: a socket at which somebody else is takes a connection, but does not serve it. */
+    /**
+     * Connects without blocking, because a socket that already has a client accepts another connection but does not
+     * serve it.
+     */
     private static SocketChannel connected(Path socket) throws IOException {
         SocketChannel channel = SocketChannel.open(java.net.StandardProtocolFamily.UNIX);
         try {
             channel.configureBlocking(false);
             if (!channel.connect(UnixDomainSocketAddress.of(socket))) {
-                throw new IOException(socket + " takes no connection now");
+                throw new IOException(socket + " is not accepting connections");
             }
             return channel;
         } catch (IOException e) {
@@ -95,7 +100,7 @@ public final class AgentSocket {
         return channel;
     }
 
-    private static void ask(SocketChannel channel) throws IOException {
+    private static void requestAgentPort(SocketChannel channel) throws IOException {
         channel.write(ByteBuffer.wrap(CONNECT.getBytes(StandardCharsets.US_ASCII)));
         StringBuilder answer = new StringBuilder();
         long end = System.nanoTime() + ANSWER_TIMEOUT_MS * 1_000_000;
@@ -105,14 +110,14 @@ public final class AgentSocket {
             while (answer.length() < MAX_ANSWER_BYTES && answer.indexOf("\n") < 0) {
                 long leftMs = (end - System.nanoTime()) / 1_000_000;
                 if (leftMs <= 0) {
-                    throw new IOException("the guest's agent does not take the connection");
+                    throw new IOException("the guest agent did not accept the connection in time");
                 }
                 selector.select(leftMs);
                 selector.selectedKeys().clear();
-                // One by one: what is behind the answer is the agent's.
+                // Read single bytes, because everything after the response line belongs to the agent protocol.
                 int n = channel.read(one.clear());
                 if (n < 0) {
-                    throw new IOException("no agent listens in the guest");
+                    throw new IOException("no guest agent is listening in the VM");
                 }
                 if (n > 0) {
                     answer.append((char) one.get(0));
@@ -120,7 +125,7 @@ public final class AgentSocket {
             }
         }
         if (!answer.toString().startsWith(CONNECTED)) {
-            throw new IOException("no connection to the guest's agent");
+            throw new IOException("cannot connect to the guest agent");
         }
     }
 }

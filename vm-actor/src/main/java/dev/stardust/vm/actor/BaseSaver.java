@@ -13,16 +13,19 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Keeps VMs as they are at one moment. */
+/**
+ * Snapshotter: saves a VM's memory, device state and disks to the chunk store. Snapshots, bases and cached boots all
+ * use it.
+ */
 public interface BaseSaver {
     /**
-     * What was kept.
+     * The result of a snapshot.
      *
-     * @param entry what the registry now says of it as a base; null when it failed, and for a VM at rest
-     * @param spec the VM as it was at that moment; null when it failed, and of an older version
+     * @param entry the snapshot as a base entry for the cluster state; null on failure and if no memory was saved
+     * @param spec the VM's spec at the time of the snapshot; null on failure and from an older node
      * @param storedBytes bytes that were new to the chunk store
-     * @param pausedUs how long its guest stood still
-     * @param error why it failed, empty when it did not
+     * @param pausedUs how long the guest was paused, in microseconds
+     * @param error the reason for a failure; empty on success
      */
     record Saved(BaseEntry entry, ResolvedSpec spec, long storedBytes, long pausedUs, String error)
             implements ClusterMessage {
@@ -30,7 +33,7 @@ public interface BaseSaver {
             return new Saved(null, null, 0, 0, error);
         }
 
-        /** The manifests of its disks, its volumes behind them; null for a volume that is only read. */
+        /** Returns the manifests of the disks, then those of the volumes. A read-only volume has null. */
         List<ChunkId> roots() {
             Stream<String> disks = spec.disks().stream().map(ResolvedSpec.Disk::manifest);
             Stream<String> volumes = spec.extras().volumes().stream().map(VolumeMount::content);
@@ -41,13 +44,14 @@ public interface BaseSaver {
     }
 
     /**
-     * When a running VM is kept, and what is done around that.
+     * Snapshot hooks: when to snapshot a running VM, and what to run before and after the pause.
      *
-     * @param line is waited for until the guest prints it, unless {@code ready} comes first; null if that alone counts
-     * @param ready when it is kept at the latest
-     * @param last is begun just before the guest stands still, which waits for it
-     * @param goesOn is begun once the guest goes on; nothing is kept if it fails
-     * @param safe is run when the VM may be removed, and what was kept stays
+     * @param line the snapshot starts when the guest prints this line or {@code ready} completes; null to wait only
+     *     for {@code ready}
+     * @param ready starts the snapshot when it completes
+     * @param last runs just before the pause, which waits for it
+     * @param goesOn runs after the guest has resumed; if it fails, the snapshot fails
+     * @param safe runs as soon as removing the VM can no longer harm the snapshot
      */
     record Moment(
             String line,
@@ -59,33 +63,36 @@ public interface BaseSaver {
             return CompletableFuture.completedStage(null);
         }
 
-        /** One with nothing around it. */
+        /** Returns hooks that only wait for {@code line} or {@code ready}. */
         static Moment of(String line, CompletionStage<?> ready) {
             return new Moment(line, ready, Moment::nothing, Moment::nothing, () -> {});
         }
 
-        /** Now. */
+        /** Returns hooks for an immediate snapshot. */
         static Moment now(Runnable safe) {
             return new Moment(null, nothing(), Moment::nothing, Moment::nothing, safe);
         }
     }
 
-    /** Waits for the moment, pauses the guest, keeps memory, state and disks in the chunk store, and lets it go on. */
+    /**
+     * Waits for the hooks, pauses the guest, captures its memory, device state and disks, resumes it, and stores the
+     * data as chunks.
+     */
     CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how);
 
-    /** Whether a VM is being kept, or waits for its moment. */
+    /** Returns whether a snapshot of the VM is running or waiting. */
     boolean isBusy(String vm);
 
-    /** Ends when the guest of a VM does not stand still for this. */
+    /** Completes when no snapshot holds the VM paused. */
     CompletionStage<Void> goesOn(String vm);
 
-    /** Keeps the disks of a VM at rest. It may be started meanwhile. */
+    /** Snapshots the disks of a stopped VM. The VM may be started in the meantime. */
     CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how);
 
     /**
-     * Does that to a volume which no VM writes to; gives the manifest of what was kept, or null.
+     * Performs a request on a volume that no VM writes to. Returns the manifest of the volume's content, or null.
      *
-     * @param read whether VMs read it meanwhile
+     * @param read whether running VMs have the volume mounted read-only
      */
     CompletionStage<String> atVolume(VolumeOrder order, boolean read);
 }

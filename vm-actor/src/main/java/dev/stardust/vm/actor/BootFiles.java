@@ -21,33 +21,33 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
-/** What VMs start with: files that their workers can read. */
+/** Prepares the kernel, initrd or BIOS that a VM boots, as files that its worker process can read. */
 final class BootFiles {
-    /** Of Debian's package seabios. */
+    /** From the Debian package seabios. */
     private static final String SEABIOS = "/usr/share/seabios/bios-256k.bin";
 
-    /** What a Linux takes at the least beside its own file and its first root. */
+    /** The least memory that Linux needs in addition to its kernel and initrd. */
     private static final int LINUX_MIB = 16;
 
-    /** A larger file has symbols in it, which are not loaded. */
-    private static final long MOST_KERNEL_BYTES = 54 << 20;
+    /** A larger kernel file contains symbols, which are not loaded. */
+    private static final long MAX_KERNEL_BYTES = 54 << 20;
 
     private final LinuxFiles linuxFiles;
     private final RingTier chunks;
 
-    /** @param linuxFolder where kernels and initrds are that several VMs start with */
+    /** @param linuxFolder directory for the kernels and initrds that VMs share */
     BootFiles(Path linuxFolder, RingTier chunks) {
         linuxFiles = new LinuxFiles(linuxFolder, chunks);
         this.chunks = chunks;
     }
 
     /**
-     * Makes those of a VM.
+     * Prepares the boot files of a VM.
      *
-     * @param folder the VM's, which takes copies of what is its alone
-     * @param address of the guest's first network, in the words of its agent
+     * @param folder the VM's directory, which receives the files that are not shared
+     * @param address the address of the guest's first interface, in the guest agent's format
      */
-    Boot of(ResolvedSpec spec, Path folder, String address) throws IOException {
+    Boot prepare(ResolvedSpec spec, Path folder, String address) throws IOException {
         Boot boot = spec.boot();
         if (spec.linux() != null) {
             return linux(spec, address);
@@ -68,7 +68,7 @@ final class BootFiles {
                 .withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
     }
 
-    /** The Linux of the VM's image: these files are the same for all VMs, so no VM has a copy. */
+    /** Boots the kernel of the VM's image. All VMs of the image share these files. */
     private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux());
         Path initrd = linuxFiles.initrd(spec.linux());
@@ -76,15 +76,15 @@ final class BootFiles {
         return Boot.of(kernel.toString(), LinuxWords.of(spec, address)).withFiles(kernel.toString(), initrd.toString());
     }
 
-    /** One that cannot even unpack what it starts from would panic after some seconds. */
+    /** A guest without enough memory to unpack its kernel and initrd would panic after a few seconds. */
     private static void requireMemory(ResolvedSpec spec, long kernelBytes, long initrdBytes) {
-        long leastMib = ((Math.min(kernelBytes, MOST_KERNEL_BYTES) + 2 * initrdBytes) >> 20) + LINUX_MIB;
+        long leastMib = ((Math.min(kernelBytes, MAX_KERNEL_BYTES) + 2 * initrdBytes) >> 20) + LINUX_MIB;
         if (spec.memoryMib() < leastMib) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "VM " + spec.name() + " has " + spec.memoryMib()
-                            + " MiB of memory, and its Linux does not start with" + " less than " + leastMib
-                            + " MiB: give it more");
+                            + " MiB of memory, but its Linux kernel needs at least " + leastMib
+                            + " MiB to boot. Raise --memory");
         }
     }
 
@@ -109,8 +109,10 @@ final class BootFiles {
         }
         Path source = Path.of(file);
         if (!Files.isReadable(source) || !Files.isRegularFile(source)) {
-            throw new IOException(what + " " + file + " cannot be read on this host: "
-                    + (file.equals(SEABIOS) ? "install the package seabios" : "copy it there"));
+            throw new IOException("cannot read " + what + " " + file + " on this host: "
+                    + (file.equals(SEABIOS)
+                            ? "install the package seabios"
+                            : "copy the file to the host that runs the VM"));
         }
         return Files.copy(source, folder.resolve(what), StandardCopyOption.REPLACE_EXISTING)
                 .toString();

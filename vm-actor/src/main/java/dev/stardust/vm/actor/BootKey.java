@@ -17,9 +17,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 
-/** Tells which VMs are the same until their agent answers: all that their Linux sees of them up to then. */
+/**
+ * Computes the cache key of a cached boot: a hash of everything that a Linux guest sees until its guest agent first
+ * responds. VMs with the same key can resume from the same cached boot.
+ */
 final class BootKey {
-    /** Changes with whatever makes other machines of the same specs. */
+    /** Increase this whenever the same spec starts to produce a different machine. */
     private static final int VERSION = 1;
 
     /** Boots cached under the name "kvm" saw an invariant TSC, and are not reused. */
@@ -27,8 +30,8 @@ final class BootKey {
 
     private BootKey() {}
 
-    /** What the guest sees. */
-    private record Seen(
+    /** The hashed input. The component names are part of the key. */
+    private record Input(
             int version,
             String machine,
             int memoryMib,
@@ -40,7 +43,10 @@ final class BootKey {
             List<Integer> networks,
             Object devices) {}
 
-    /** That of a VM; empty if it sees what is its own, such as its volumes or its address. */
+    /**
+     * Returns the VM's key, or empty if its boot cannot be shared, for example because it has volumes or a fixed
+     * address.
+     */
     static Optional<String> of(ResolvedSpec spec, Hypervisors hypervisors) throws IOException {
         ImageLinux linux = spec.linux();
         boolean qemu = linux != null && hypervisors.choose(spec) == Hypervisor.QEMU;
@@ -56,14 +62,14 @@ final class BootKey {
                 || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {
             return Optional.empty();
         }
-        Seen seen = new Seen(
+        Input seen = new Input(
                 VERSION,
                 machine(qemu, hypervisors.qemu()),
                 spec.memoryMib(),
                 spec.cpus(),
                 linux.kernel().manifest(),
                 LinuxFiles.initrdName(linux),
-                LinuxWords.ofAny(spec, spec.networks().isEmpty() ? null : LinuxWords.QEMU_ADDRESS),
+                LinuxWords.withoutIdentity(spec, spec.networks().isEmpty() ? null : LinuxWords.QEMU_ADDRESS),
                 spec.disks().stream()
                         .map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : ""))
                         .toList(),
@@ -73,7 +79,7 @@ final class BootKey {
                 Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
     }
 
-    /** A guest that is not emulated sees the host's processor, and what the host's kernel offers of it. */
+    /** A guest that is not emulated sees the host's CPU, with the features that the host's kernel exposes. */
     private static String machine(boolean ofQemu, QemuSupport qemu) throws IOException {
         if (ofQemu && qemu.accelerator() == Accelerator.TCG) {
             return qemu.machine();

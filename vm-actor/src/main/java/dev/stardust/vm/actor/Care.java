@@ -8,20 +8,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** What a host knows of the rules for its VMs, and has to do for them. Nothing here blocks, but where that is said. */
+/**
+ * VM policy: supplies a host with the restart and failover rules of its VMs, and is notified of their state changes.
+ * Methods do not block unless they say so.
+ */
 public interface Care {
-    /** Of a host whose VMs have no rules. */
+    /** The policy of a host whose VMs have no rules. */
     Care NONE = new Care() {};
 
-    /** Those of a VM; none if that is not the one which the cluster has of its name. */
+    /** Returns the VM's rules, or none if the cluster state has a different VM under that name. */
     default Rules rules(VmRecord vm) {
         return Rules.NONE;
     }
 
     /**
-     * Completes when the rules of a VM that is about to start are known, or cannot be had.
+     * Completes when the rules of a VM that is about to start are loaded, or turn out to be unavailable.
      *
-     * @param anew whether it was made just now
+     * @param anew whether the VM was just created
      */
     default CompletionStage<?> learn(VmRecord vm, boolean anew) {
         return CompletableFuture.completedStage(null);
@@ -32,16 +35,19 @@ public interface Care {
         return CompletableFuture.completedStage(Optional.empty());
     }
 
-    /** Whether it is of use to try a start now. */
+    /** Returns whether an automatic start of the VM is worth trying now. */
     default boolean mayStart(VmRecord vm) {
         return true;
     }
 
-    /** Null for a VM that no other host will start; else as {@link Workers#create} takes it. */
+    /**
+     * Returns the start permit to pass to {@link Workers#create}, or null for a VM that never fails over to another
+     * host.
+     */
     default Supplier<CompletionStage<?>> permit(VmRecord vm) {
         return null;
     }
 
-    /** A VM has come into another state. */
+    /** Called when a VM has changed state. */
     default void changed(VmView vm) {}
 }

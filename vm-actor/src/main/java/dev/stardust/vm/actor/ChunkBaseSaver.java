@@ -60,8 +60,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a VM as a base in the ring. While the guest stands still its worker writes its RAM out and freezes its disks; chunks are made of
- * both after it goes on. One base of a VM is made at a time.
+ * Snapshotter that saves VMs to the cluster's chunk store. While the guest is paused, its worker writes out the RAM and
+ * freezes the disks. Both are turned into chunks after the guest has resumed. Snapshots of one VM run one at a time.
  */
 public final class ChunkBaseSaver implements BaseSaver {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkBaseSaver.class);
@@ -78,17 +78,17 @@ public final class ChunkBaseSaver implements BaseSaver {
     private final Executor blocking;
     private final FrozenDisks disks;
 
-    /** Of each VM whose guest stands still for this, or is about to. */
-    private final Map<String, CompletableFuture<Void>> copying = new ConcurrentHashMap<>();
+    /** By VM name: completes when the guest, which is paused or about to be, has resumed. */
+    private final Map<String, CompletableFuture<Void>> paused = new ConcurrentHashMap<>();
 
-    /** Of each VM that is being kept: ends when its disks are free for the next time. */
-    private final Map<String, CompletableFuture<Void>> last = new ConcurrentHashMap<>();
+    /** By VM name: completes when the last queued snapshot has released the VM's disks. */
+    private final Map<String, CompletableFuture<Void>> lastQueued = new ConcurrentHashMap<>();
 
     /**
-     * A saver.
+     * Creates a snapshotter.
      *
-     * @param data the node's data folder
-     * @param blocking where files may be read and written
+     * @param data the node's data directory
+     * @param blocking executor for file I/O
      */
     public ChunkBaseSaver(Path data, ChunkNode chunks, LocalVmHost host, SerialLogs logs, Executor blocking) {
         this.data = data;
@@ -100,24 +100,25 @@ public final class ChunkBaseSaver implements BaseSaver {
     }
 
     /**
-     * What was written out.
+     * The data that the worker wrote out during the pause.
      *
      * @param layers see {@link BaseExport.Reply}
      */
-    private record Kept(Path folder, MachineState state, int[] layers, long pausedUs) {}
+    private record Export(Path folder, MachineState state, int[] layers, long pausedUs) {}
 
     @Override
     public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         if (!HostSystem.IS_LINUX && (!how.disksAlone() || how.devices() != null)) {
-            return CompletableFuture.completedStage(Saved.failed(HostSystem.needsLinux("to keep a VM's memory")
-                    + ": keep its disks by 'snapshot create --type disk' or 'pack --disk-only', or stop it first"));
+            return CompletableFuture.completedStage(Saved.failed(HostSystem.needsLinux("saving a VM's memory")
+                    + ". Save only its disks with 'snapshot create --type disk' or 'pack --disk-only', or stop"
+                    + " the VM first"));
         }
         CompletableFuture<Void> over = new CompletableFuture<>();
-        CompletableFuture<Void> before = lineUp(vm.name(), over);
-        CompletionStage<Kept> kept = turn(vm.name(), before)
+        CompletableFuture<Void> before = enqueue(vm.name(), over);
+        CompletionStage<Export> kept = awaitTurn(vm.name(), before)
                 .thenCompose(free -> moment.line() == null
                         ? moment.ready().<Void>thenApply(now -> null)
-                        : await(
+                        : awaitLine(
                                 vm.name(),
                                 machine,
                                 moment.line(),
@@ -125,14 +126,14 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 System.nanoTime() + WAIT.toNanos()))
                 .thenCompose(seen -> host.memoryArrived(vm.spec()))
                 .thenCompose(here -> FrozenDisks.prepare(machine))
-                // QEMU syncs its disks when it is paused: little is to be left for that.
+                // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
-                .thenCompose(flushed -> copied(vm, machine, moment, how));
+                .thenCompose(flushed -> capture(vm, machine, moment, how));
         CompletionStage<Saved> saved = kept.thenCompose(
                         k -> k.layers() == null ? CompletableFuture.completedStage(k) : flushed(machine, k))
                 .thenApplyAsync(k -> store(vm, k, how), blocking);
-        // The base is there before the disks have given back what is in it, or have all to themselves again.
-        saved.handle((done, failure) -> kept.thenCompose(k -> tidied(vm.spec(), machine, k, done)))
+        // The caller gets the result before the disks are rebased onto the new chunks, or thawed after a failure.
+        saved.handle((done, failure) -> kept.thenCompose(k -> rebaseOrThaw(vm.spec(), machine, k, done)))
                 .thenCompose(stage -> stage)
                 .whenCompleteAsync(
                         (all, failure) -> {
@@ -140,7 +141,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                                 delete(folder(vm.name()));
                             }
                             kept.thenAccept(k -> delete(k.folder()));
-                            leave(vm.name(), before, over);
+                            dequeue(vm.name(), before, over);
                         },
                         blocking);
         return saved;
@@ -148,63 +149,67 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     @Override
     public boolean isBusy(String vm) {
-        return last.containsKey(vm);
+        return lastQueued.containsKey(vm);
     }
 
     @Override
     public CompletionStage<Void> goesOn(String vm) {
-        return copying.getOrDefault(vm, CompletableFuture.completedFuture(null));
+        return paused.getOrDefault(vm, CompletableFuture.completedFuture(null));
     }
 
-    /** Two that pause a guest would wake it for each other: it is not moved meanwhile. */
-    private CompletionStage<Kept> copied(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
+    /**
+     * A snapshot and a migration both pause the guest, and one would resume it during the other's pause. So they
+     * exclude each other.
+     */
+    private CompletionStage<Export> capture(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         CompletableFuture<Void> going = new CompletableFuture<>();
-        copying.put(vm.name(), going);
-        CompletionStage<Kept> kept = MigrationTag.isOutgoing(machine.tag())
+        paused.put(vm.name(), going);
+        CompletionStage<Export> kept = MigrationTag.isOutgoing(machine.tag())
                 ? CompletableFuture.failedStage(new ClusterException(
-                        ErrorCode.CONFLICT, "VM " + vm.name() + " is being moved: try again once that is over"))
-                : ahead(vm, machine, how)
+                        ErrorCode.CONFLICT,
+                        "VM " + vm.name() + " is migrating. Try again when the migration has finished"))
+                : precopy(vm, machine, how)
                         .thenCompose(done -> moment.last().get())
                         .thenCompose(done -> export(vm, machine, moment, how))
-                        .handle((exported, failure) -> letGo(machine)
+                        .handle((exported, failure) -> releaseExport(machine)
                                 .thenCompose(done -> failure == null
                                         ? CompletableFuture.completedStage(exported)
-                                        : CompletableFuture.<Kept>failedStage(failure)))
+                                        : CompletableFuture.<Export>failedStage(failure)))
                         .thenCompose(stage -> stage);
         return kept.whenComplete((done, failure) -> {
-                    copying.remove(vm.name(), going);
+                    paused.remove(vm.name(), going);
                     going.complete(null);
                 })
-                .thenComposeAsync(exported -> secured(vm.spec(), machine, exported), blocking)
+                .thenComposeAsync(exported -> moveOutOfVm(vm.spec(), machine, exported), blocking)
                 .whenComplete((done, failure) -> moment.safe().run());
     }
 
-    /** Has its worker let go of what it took to write its memory out. */
-    static CompletionStage<?> letGo(RemoteMachine machine) {
+    /** Tells the worker to release the resources that it used to write out the memory. */
+    static CompletionStage<?> releaseExport(RemoteMachine machine) {
         return machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT).exceptionally(ofOlderWorker -> null);
     }
 
-    private static CompletableFuture<Void> turn(String vm, CompletableFuture<Void> before) {
+    private static CompletableFuture<Void> awaitTurn(String vm, CompletableFuture<Void> before) {
         return before.copy().orTimeout(WAIT.toSeconds(), TimeUnit.SECONDS).exceptionally(late -> {
             throw new ClusterException(
-                    ErrorCode.TIMEOUT, "VM " + vm + " is still being kept as another base: try again later");
+                    ErrorCode.TIMEOUT, "an earlier snapshot of VM " + vm + " is still being saved. Try again later");
         });
     }
 
-    private static CompletionStage<Kept> flushed(RemoteMachine machine, Kept kept) {
+    private static CompletionStage<Export> flushed(RemoteMachine machine, Export kept) {
         return FrozenDisks.flush(machine).thenApply(done -> kept);
     }
 
-    private CompletionStage<?> tidied(ResolvedSpec vm, RemoteMachine machine, Kept kept, Saved saved) {
+    private CompletionStage<?> rebaseOrThaw(ResolvedSpec vm, RemoteMachine machine, Export kept, Saved saved) {
         if (kept.layers() == null) {
             return CompletableFuture.completedStage(null);
         }
         return saved == null
                 ? FrozenDisks.thaw(vm.name(), machine, kept.layers())
-                : disks.lieOn(vm, machine, kept.layers(), saved.roots());
+                : disks.rebase(vm, machine, kept.layers(), saved.roots());
     }
 
-    private CompletionStage<Void> await(
+    private CompletionStage<Void> awaitLine(
             String vm, RemoteMachine machine, String line, CompletableFuture<?> ready, long endNs) {
         return machine.status()
                 .thenApplyAsync(
@@ -212,23 +217,23 @@ public final class ChunkBaseSaver implements BaseSaver {
                             if (status.phase() == Phase.ENDED || status.phase() == Phase.FAILED) {
                                 throw new ClusterException(
                                         ErrorCode.REFUSED,
-                                        "VM " + vm + " ended before it could be kept (" + status.reason()
-                                                + "): give it a command that goes on");
+                                        "VM " + vm + " exited before it could be saved (" + status.reason()
+                                                + "). Give it a command that keeps running");
                             }
                             boolean told = ready.isDone() && !ready.isCompletedExceptionally();
                             if (!told && System.nanoTime() > endNs) {
                                 throw new ClusterException(
                                         ErrorCode.TIMEOUT,
                                         "VM " + vm + " did not print the line '" + line + "' within " + WAIT.toSeconds()
-                                                + " s: look at 'stardust logs " + vm
-                                                + "', or name another by --save-when");
+                                                + " s. Check 'stardust logs " + vm
+                                                + "', or wait for a different line with --save-when");
                             }
                             return told || printed(vm, line);
                         },
                         blocking)
                 .thenCompose(seen -> seen
                         ? CompletableFuture.completedFuture(null)
-                        : Hosts.later(POLL, () -> await(vm, machine, line, ready, endNs)));
+                        : Hosts.later(POLL, () -> awaitLine(vm, machine, line, ready, endNs)));
     }
 
     private boolean printed(String vm, String wanted) {
@@ -243,8 +248,8 @@ public final class ChunkBaseSaver implements BaseSaver {
         }
     }
 
-    /** What a worker of an older version does not do ahead it does in time. */
-    private CompletionStage<?> ahead(VmRecord vm, RemoteMachine machine, Keeping how) {
+    /** Writes out memory before the pause. An older worker cannot, and writes all of it during the pause. */
+    private CompletionStage<?> precopy(VmRecord vm, RemoteMachine machine, Keeping how) {
         if (how.disksAlone()) {
             return CompletableFuture.completedStage(null);
         }
@@ -257,16 +262,15 @@ public final class ChunkBaseSaver implements BaseSaver {
         return EXPORT_TIMEOUT.plusSeconds(vm.spec().memoryMib() / SLOW_DISK_MIB_PER_S);
     }
 
-    /** The guest stands still no longer than its worker needs to write its pages out. */
-    private CompletionStage<Kept> export(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
+    /** The guest is paused only while its worker writes out the remaining pages. */
+    private CompletionStage<Export> export(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
         Path folder = folder(vm.name());
-        return Pauses.take(machine, folder, DataLayout.segments(data), how.disksAlone(), exportTimeout(vm))
+        return SnapshotPause.take(machine, folder, DataLayout.segments(data), how.disksAlone(), exportTimeout(vm))
                 .handle((taken, failure) -> moment.goesOn().get().thenApply(told -> {
                     if (failure != null) {
-                        throw new IllegalStateException(
-                                "the VM could not be written out: " + Causes.text(failure), failure);
+                        throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);
                     }
-                    return new Kept(folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
+                    return new Export(folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
                 }))
                 .thenCompose(stage -> stage);
     }
@@ -274,23 +278,25 @@ public final class ChunkBaseSaver implements BaseSaver {
     @Override
     public CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how) {
         CompletableFuture<Void> over = new CompletableFuture<>();
-        CompletableFuture<Void> before = lineUp(vm.name(), over);
-        return turn(vm.name(), before)
+        CompletableFuture<Void> before = enqueue(vm.name(), over);
+        return awaitTurn(vm.name(), before)
                 .thenCompose(free -> host.get(() -> savedDisks(vm, how)))
-                .whenComplete((done, failure) -> leave(vm.name(), before, over));
+                .whenComplete((done, failure) -> dequeue(vm.name(), before, over));
     }
 
-    /** Gives what ends when those before are over. */
-    private CompletableFuture<Void> lineUp(String vm, CompletableFuture<Void> over) {
+    /** Queues a snapshot. Returns a future that completes when the earlier snapshots of the VM have finished. */
+    private CompletableFuture<Void> enqueue(String vm, CompletableFuture<Void> over) {
         var unused = over.thenRun(
-                chunks.store().lease()::close); // Until its disks lie on the new chunks nothing may name these.
-        return Objects.requireNonNullElseGet(last.put(vm, over), () -> CompletableFuture.completedFuture(null));
+                chunks.store().lease()
+                        ::close); // The lease holds back garbage collection: nothing may reference the new chunks until
+                                  // the disks are rebased.
+        return Objects.requireNonNullElseGet(lastQueued.put(vm, over), () -> CompletableFuture.completedFuture(null));
     }
 
-    /** Who gave up waiting leaves the disks to who has them. */
-    private void leave(String vm, CompletableFuture<Void> before, CompletableFuture<Void> over) {
+    /** A snapshot that timed out in the queue releases its turn only after the previous one has finished. */
+    private void dequeue(String vm, CompletableFuture<Void> before, CompletableFuture<Void> over) {
         var unused = before.thenRun(() -> {
-            last.remove(vm, over);
+            lastQueued.remove(vm, over);
             over.complete(null);
         });
     }
@@ -305,8 +311,8 @@ public final class ChunkBaseSaver implements BaseSaver {
                 volumes.fill(wanted, false, ring);
                 return order.content();
             }
-            host.replicas().ifPresent(copies -> copies.bringHere(order.volume()));
-            NativeFile held = volumes.hold(wanted); // A VM may have been on its way before the order came.
+            host.replicas().ifPresent(copies -> copies.restoreIfStale(order.volume()));
+            NativeFile held = volumes.lock(wanted); // A VM may have begun to start before the request arrived.
             try (held) {
                 if (order.verb() != VolumeOrder.Verb.REPLACE) {
                     wanted = wanted.now(
@@ -314,7 +320,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                     ring.sync();
                 }
                 if (!read) {
-                    // Also what was only kept: on its chunks it takes its room once.
+                    // Also after a plain snapshot: rebased onto its chunks, the volume's data is stored only once.
                     volumes.fill(wanted, true, ring);
                     ChunkId now = ExtentMap.open(volumes.layers(order.volume()).extents())
                             .manifest();
@@ -327,12 +333,12 @@ public final class ChunkBaseSaver implements BaseSaver {
         });
     }
 
-    /** A volume that begins empty has no manifest. */
+    /** A volume that was created empty has no manifest. */
     private static String hexOrNull(ChunkId root) {
         return root.isZero() ? null : root.hex();
     }
 
-    /** All are frozen before the first is read: the VM may be started at any time. */
+    /** Freezes all disks before reading the first, because the VM may be started at any time. */
     private Saved savedDisks(VmRecord vm, Keeping how) throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(how.level()));
         ResolvedSpec spec = vm.spec();
@@ -345,31 +351,37 @@ public final class ChunkBaseSaver implements BaseSaver {
         }
         List<ResolvedSpec.Disk> kept = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
-            String now = atRest(vm, kept.size(), layers, sink);
+            String now = sealAndRebase(vm, kept.size(), layers, sink);
             kept.add(disk.savedAs(now == null ? disk.manifest() : now));
         }
         List<VolumeMount> volumes = new ArrayList<>();
         for (VolumeMount volume : spec.extras().volumes()) {
-            String now = atRest(vm, kept.size() + volumes.size(), layers, sink);
+            String now = sealAndRebase(vm, kept.size() + volumes.size(), layers, sink);
             volumes.add(now == null ? volume : volume.now(now));
         }
         return new Saved(null, host.made(spec).saved(kept, volumes, null, null), sink.storedBytes(), 0, "");
     }
 
-    /** Makes chunks of a frozen disk, and has it lie on them; null if it is as it began. */
-    private String atRest(VmRecord vm, int disk, List<Integer> layers, ChunkSink sink) throws IOException {
+    /**
+     * Stores a frozen disk as chunks and rebases the disk onto them. Returns the manifest, or null if the disk is
+     * unchanged.
+     */
+    private String sealAndRebase(VmRecord vm, int disk, List<Integer> layers, ChunkSink sink) throws IOException {
         int layer = layers.get(disk);
         if (layer == 0) {
             return null;
         }
         ChunkId now = disks.seal(host.layers(vm.spec(), disk, layer).below(layer), sink);
         sink.sync();
-        host.lieOn(vm.spec(), disk, layer, now);
+        host.rebase(vm.spec(), disk, layer, now);
         return now.hex();
     }
 
-    /** What was written out and frozen is there also when the VM is removed at the next moment. */
-    private CompletionStage<Kept> secured(ResolvedSpec vm, RemoteMachine machine, Kept kept) {
+    /**
+     * Moves the exported files and links the frozen layers out of the VM's directory, so that they survive the VM's
+     * removal.
+     */
+    private CompletionStage<Export> moveOutOfVm(ResolvedSpec vm, RemoteMachine machine, Export kept) {
         Path safe = DataLayout.temporary(data).resolve("kept-" + UUID.randomUUID());
         try {
             Files.createDirectories(safe.getParent());
@@ -379,23 +391,24 @@ public final class ChunkBaseSaver implements BaseSaver {
                     disks.link(vm, i, kept.layers()[i], safe);
                 }
             }
-            return CompletableFuture.completedStage(new Kept(safe, kept.state(), kept.layers(), kept.pausedUs()));
+            return CompletableFuture.completedStage(new Export(safe, kept.state(), kept.layers(), kept.pausedUs()));
         } catch (IOException e) {
             delete(safe);
             CompletionStage<?> thawed = kept.layers() == null
                     ? CompletableFuture.completedStage(null)
                     : FrozenDisks.thaw(vm.name(), machine, kept.layers());
             return thawed.thenApply(done -> {
-                throw new UncheckedIOException("cannot keep what VM " + vm.name() + " was: " + e.getMessage(), e);
+                throw new UncheckedIOException(
+                        "cannot store the snapshot of VM " + vm.name() + ": " + e.getMessage(), e);
             });
         }
     }
 
-    private Saved store(VmRecord vm, Kept kept, Keeping how) {
+    private Saved store(VmRecord vm, Export kept, Keeping how) {
         try {
             return stored(vm, kept, how);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot keep the base: " + e.getMessage(), e);
+            throw new UncheckedIOException("cannot store the snapshot: " + e.getMessage(), e);
         }
     }
 
@@ -403,7 +416,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         try {
             FileTree.delete(folder);
         } catch (IOException e) {
-            LOG.warn("memory of a VM is left in {}: {}", folder, e.getMessage());
+            LOG.warn("cannot delete the temporary snapshot files in {}: {}", folder, e.getMessage());
         }
     }
 
@@ -411,7 +424,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         return host.folder(vm).resolve("base");
     }
 
-    private Saved stored(VmRecord vm, Kept kept, Keeping how) throws IOException {
+    private Saved stored(VmRecord vm, Export kept, Keeping how) throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(how.level()));
         String memory = how.disksAlone()
                 ? null
@@ -437,8 +450,11 @@ public final class ChunkBaseSaver implements BaseSaver {
         return new Saved(how.disksAlone() ? null : BaseEntry.of(now), now, sink.storedBytes(), kept.pausedUs(), "");
     }
 
-    /** One of KVM fits a chunk; one of QEMU is a file of its own. */
-    private String state(Kept kept, VmRecord vm, ChunkSink sink) throws IOException {
+    /**
+     * The device state of Stardust's own VMM fits in one chunk. QEMU's state is larger and is stored as a file with a
+     * manifest.
+     */
+    private String state(Export kept, VmRecord vm, ChunkSink sink) throws IOException {
         byte[] state = kept.state().bytes();
         if (host.made(vm.spec()).hypervisor() == Hypervisor.QEMU) {
             Path file = Files.write(kept.folder().resolve("state"), state);
@@ -454,7 +470,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         return id.hex();
     }
 
-    private static Manifest memory(Kept kept, int memoryMib, ChunkSink sink) throws IOException {
+    private static Manifest memory(Export kept, int memoryMib, ChunkSink sink) throws IOException {
         long length = (long) memoryMib << 20;
         int fd = Libc.open(kept.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
         try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
@@ -466,7 +482,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         }
     }
 
-    private ChunkId disk(VmRecord vm, int index, Kept kept, ChunkSink sink) throws IOException {
+    private ChunkId disk(VmRecord vm, int index, Export kept, ChunkSink sink) throws IOException {
         ResolvedSpec.Disk spec = vm.spec().disks().get(index);
         ChunkId root = ChunkId.ofHex(spec.manifest());
         if (spec.readOnly()) {

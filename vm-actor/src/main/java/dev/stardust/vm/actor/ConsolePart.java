@@ -3,13 +3,13 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.ClusterMessage;
 
 /**
- * What somebody at a console gets.
+ * The response to one exchange with a VM's console.
  *
- * @param data what the guest printed since it was last asked for
- * @param taken bytes of the input that were taken; the rest is to be sent again
- * @param ended whether the console is gone, because the VM ended or moved
- * @param sized whether the console has a size, which whoever is at it may set
- * @param error why there is nothing, empty when all is well
+ * @param data the guest's output since the previous exchange
+ * @param taken how many input bytes were accepted; the client must send the rest again
+ * @param ended whether the console has closed because the VM stopped or migrated
+ * @param sized whether the client may set the console's terminal size
+ * @param error the reason for a failure; empty on success
  */
 public record ConsolePart(byte[] data, int taken, boolean ended, boolean sized, String error)
         implements ClusterMessage {

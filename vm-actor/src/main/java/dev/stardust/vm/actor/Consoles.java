@@ -18,11 +18,11 @@ import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 /**
- * People at the consoles of this host's VMs: a session is a connection to the socket that the VM's worker listens at. It
- * begins with its first exchange and ends with the console, or when nothing was exchanged for a while.
+ * Manages the console sessions of this host's VMs. A session is a connection to the console socket of the VM's worker.
+ * It opens with its first exchange, and closes with the console or after an idle timeout.
  */
 public final class Consoles implements AutoCloseable {
-    /** Fits an Artery frame with room to spare. */
+    /** Small enough for one cluster message (an Artery frame). */
     private static final int MAX_PART_BYTES = 64 << 10;
 
     private static final long IDLE_NS = 30_000_000_000L;
@@ -46,9 +46,9 @@ public final class Consoles implements AutoCloseable {
     }
 
     /**
-     * Consoles below a host's folder of VMs.
+     * Creates the console sessions for the VMs under {@code vmsDir}.
      *
-     * @param blocking where sockets may be used
+     * @param blocking executor for socket I/O
      */
     public Consoles(Path vmsDir, Executor blocking) {
         this(vmsDir, blocking, System::nanoTime);
@@ -61,40 +61,43 @@ public final class Consoles implements AutoCloseable {
     }
 
     /**
-     * Types and sees what was printed meanwhile, at most 64 KiB; waits for nothing.
+     * Sends input and returns up to 64 KiB of pending output. Does not wait for output.
      *
-     * @param session any text that no other session has
-     * @param serial whether a new session is at the serial port even where there is a virtio console
-     * @param input what was typed, may be empty
+     * @param session a unique session id
+     * @param serial whether a new session uses the serial port even if the VM has a virtio console
+     * @param input the typed bytes; may be empty
      */
     public CompletionStage<ConsolePart> exchange(String vm, String session, boolean serial, byte[] input) {
         return CompletableFuture.supplyAsync(() -> exchangeNow(vm, session, serial, input), blocking);
     }
 
     private synchronized ConsolePart exchangeNow(String vm, String id, boolean serial, byte[] input) {
-        endIdle();
+        closeIdle();
         try {
             Session session = sessions.get(id);
             if (session == null) {
-                session = begin(vm, id, serial);
+                session = open(vm, id, serial);
             }
             session.usedNs = clockNs.getAsLong();
             return exchange(id, session, input);
         } catch (IOException e) {
-            end(id);
-            return ConsolePart.failed("the console of VM " + vm + " cannot be reached: " + e.getMessage());
+            closeSession(id);
+            return ConsolePart.failed("cannot connect to the console of VM " + vm + ": " + e.getMessage());
         }
     }
 
-    private Session begin(String vm, String id, boolean serial) throws IOException {
+    private Session open(String vm, String id, boolean serial) throws IOException {
         if (closed || sessions.size() == MAX_SESSIONS) {
-            throw new IOException(closed ? "the node ends" : MAX_SESSIONS + " people are at this host's consoles");
+            throw new IOException(
+                    closed
+                            ? "the node is shutting down"
+                            : "the host has reached its limit of " + MAX_SESSIONS + " console sessions");
         }
         Path terminal = vmsDir.resolve(vm).resolve(Console.SOCKET);
         boolean sized = !serial && Files.exists(terminal);
         Path socket = sized ? terminal : terminal.resolveSibling(CreateMachine.CONSOLE);
         if (!Files.exists(socket)) {
-            throw new IOException("it does not run, or has no console");
+            throw new IOException("the VM is not running, or has no console");
         }
         SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
         channel.configureBlocking(false);
@@ -109,15 +112,15 @@ public final class Consoles implements AutoCloseable {
         while (printed.hasRemaining() && read > 0) {
             read = session.channel.read(printed);
         }
-        // Typed after that: what was printed before the end of a console is seen, and then that it ended.
+        // Write after reading, so that the client sees a closing console's last output before it sees the close.
         int taken = read < 0 ? 0 : session.channel.write(ByteBuffer.wrap(input));
         if (read < 0) {
-            end(id);
+            closeSession(id);
         }
         return new ConsolePart(Arrays.copyOf(printed.array(), printed.position()), taken, read < 0, session.sized, "");
     }
 
-    private void endIdle() {
+    private void closeIdle() {
         long now = clockNs.getAsLong();
         for (Iterator<Session> all = sessions.values().iterator(); all.hasNext(); ) {
             Session session = all.next();
@@ -128,7 +131,7 @@ public final class Consoles implements AutoCloseable {
         }
     }
 
-    private void end(String id) {
+    private void closeSession(String id) {
         Session session = sessions.remove(id);
         if (session != null) {
             close(session);
@@ -143,7 +146,7 @@ public final class Consoles implements AutoCloseable {
         }
     }
 
-    /** Ends all sessions. */
+    /** Closes all sessions. */
     @Override
     public synchronized void close() {
         closed = true;

@@ -1,13 +1,14 @@
 package dev.stardust.vm.actor;
 
 /**
- * A file that somebody wants copied.
+ * A request to copy a file between a client and a guest.
  *
- * @param toGuest whether from whoever asks to the guest, else the other way
- * @param path of the file in the guest
- * @param source what tells the file of whoever asks from others; a copy of the same that broke off goes on; empty from the guest
- * @param sizeBytes of the file that goes to the guest, else 0
- * @param mode its permissions, else 0
- * @param modifiedMs when it was changed, milliseconds since 1970, else 0
+ * @param toGuest true to copy from the client to the guest, false for the other direction
+ * @param path the file's path in the guest
+ * @param source identifies the client's file, so that an interrupted copy of it is resumed; empty when copying from
+ *     the guest
+ * @param sizeBytes the file's size when copying to the guest, otherwise 0
+ * @param mode the file's permissions when copying to the guest, otherwise 0
+ * @param modifiedMs the file's modification time in milliseconds since 1970 when copying to the guest, otherwise 0
  */
 public record CopyOrder(boolean toGuest, String path, String source, long sizeBytes, int mode, long modifiedMs) {}

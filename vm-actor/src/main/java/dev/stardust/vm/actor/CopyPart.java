@@ -3,14 +3,15 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.ClusterMessage;
 
 /**
- * What somebody who copies a file gets.
+ * The response to one step of a file copy between a client and a guest.
  *
- * @param data of the guest's file, may be empty
- * @param offset where {@code data} is in it, from which on it is to be sent, or its size when nothing but zeros is left
- * @param sizeBytes of the guest's file, once it is known
- * @param mode its permissions
- * @param done whether the guest has, or the host has, the file
- * @param error what went wrong; empty when nothing did
+ * @param data bytes of the guest's file; may be empty
+ * @param offset the position of {@code data} in the file, or where the client must continue sending; the file's
+ *     size if only zeros remain
+ * @param sizeBytes the size of the guest's file, once it is known
+ * @param mode the file's permissions
+ * @param done whether the transfer between the host and the guest is complete
+ * @param error the reason for a failure; empty on success
  */
 public record CopyPart(byte[] data, long offset, long sizeBytes, int mode, boolean done, String error)
         implements ClusterMessage {

@@ -1,22 +1,22 @@
 package dev.stardust.vm.actor;
 
 /**
- * What somebody who copies a file wants next.
+ * One step that a client requests during a file copy to or from a guest.
  *
- * @param what that
- * @param offset where {@code data} is in the file, or from where on it is wanted
- * @param data for the guest's file, at most 64 KiB; may be empty
+ * @param what the kind of step
+ * @param offset the position of {@code data} in the file, or the position to read from
+ * @param data bytes for the guest's file, at most 64 KiB; may be empty
  */
 public record CopyStep(What what, long offset, byte[] data) {
-    /** Steps. */
+    /** The kinds of step. */
     public enum What {
-        /** There is the next part for the guest's file; what is left out between parts is zeros. */
+        /** Uploads the next part of the file. Gaps between parts are zeros. */
         PUT,
-        /** How is it going? Before a first part from the guest, and after the last one for it. */
+        /** Polls the transfer between host and guest. Sent before the first GET, or after the last PUT. */
         FINISH,
-        /** The next part of the guest's file. */
+        /** Downloads the next part of the guest's file. */
         GET,
-        /** Nothing more. */
+        /** Closes the copy session. */
         LEAVE
     }
 }

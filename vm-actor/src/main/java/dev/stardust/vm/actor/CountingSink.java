@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Counts the bytes that a sink took on. */
+/** A chunk sink that counts how many new bytes the wrapped sink has stored. */
 final class CountingSink implements ChunkSink {
     private final ChunkSink sink;
     private final AtomicLong storedBytes = new AtomicLong();

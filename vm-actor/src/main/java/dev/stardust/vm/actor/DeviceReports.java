@@ -9,19 +9,22 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The virtio devices of a VM's machine, and as one more, named {@link #GUEST}, what its agent measures.
+ * The status and metrics of a VM's virtio devices. The guest agent's metrics appear as an extra device named {@link
+ * #GUEST}.
  *
- * @param error why there is nothing to tell; empty when there is
+ * @param error the reason for a failure; empty on success
  */
 public record DeviceReports(List<DeviceReport> devices, String error) implements ClusterMessage {
-    /** Beside the devices: the guest itself. */
+    /** Name of the entry that holds the guest agent's metrics. */
     static final String GUEST = "guest";
 
     public DeviceReports {
         devices = List.copyOf(devices);
     }
 
-    /** About how much of the VM is its own, and would have to move: memory that it has touched, and what it wrote. */
+    /**
+     * Estimates how many bytes a migration would transfer: the memory that the guest has touched plus its disk writes.
+     */
     public long ownBytes() {
         return devices.stream()
                 .mapToLong(device -> device.metrics().gauges().getOrDefault("guest.bytes", 0L)
@@ -29,14 +32,14 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
                 .sum();
     }
 
-    /** Whether its guest says that it has no TCP connection. */
+    /** Returns whether the guest agent reports no open TCP connections. */
     public boolean hasNoConnections() {
         return devices.stream()
                 .anyMatch(device -> device.name().equals(GUEST)
                         && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
     }
 
-    /** With what the guest measures, if it tells anything. */
+    /** Combines the device reports with the guest agent's metrics, if there are any. */
     static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> guest) {
         List<DeviceReport> all = new ArrayList<>(devices);
         if (!guest.isEmpty()) {
@@ -46,7 +49,7 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
         return new DeviceReports(all, "");
     }
 
-    /** With what programs of the host take for its networks. */
+    /** Adds the memory that the VM's network helper processes use on the host. */
     DeviceReports withNetworkMemory(long bytes) {
         return new DeviceReports(
                 devices.stream()

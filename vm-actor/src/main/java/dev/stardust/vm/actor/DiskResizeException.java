@@ -5,7 +5,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A VM's disk could not be moved onto the manifest that its spec names. The disk keeps its size and its data. */
+/**
+ * Thrown when a VM's disk cannot be resized, that is, rebased onto the manifest in its spec. The disk keeps its size
+ * and its data.
+ */
 final class DiskResizeException extends IOException {
     private static final long serialVersionUID = 1L;
 

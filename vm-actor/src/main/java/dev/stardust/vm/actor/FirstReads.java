@@ -38,12 +38,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What starts from a disk read of it first. The first start in the cluster is watched; what it read is kept in the ring, and hosts
- * on which the disk is not yet bring that first. It only makes starts faster, so nobody waits for it. For any thread.
+ * Prefetch list for lazy loading: records which parts of a disk or saved memory a starting VM reads first. The first
+ * start in the cluster is recorded and the list is saved in the chunk store. Other hosts then fetch those parts first.
+ * This is only an optimization, so no start waits for it. Thread-safe.
  */
 public final class FirstReads {
     private static final Logger LOG = LoggerFactory.getLogger(FirstReads.class);
-    private static final int MOST = 4_096;
+    private static final int MAX_EXTENTS = 4_096;
 
     private final Registry registry;
     private final Supplier<? extends ChunkTier> ring;
@@ -54,12 +55,12 @@ public final class FirstReads {
     private final Set<ChunkId> prefetching = ConcurrentHashMap.newKeySet();
 
     /**
-     * Nothing is watched yet.
+     * Creates a recorder.
      *
-     * @param ring gives a way into the ring for each use
-     * @param arrivals hears what to bring first
-     * @param watchMs how long a start is watched
-     * @param blocking where chunks may be waited for
+     * @param ring supplies access to the cluster's chunk store for each use
+     * @param arrivals is told which extents to fetch first
+     * @param watchMs how long to record the reads of a start, in milliseconds
+     * @param blocking executor that may wait for chunks
      */
     public FirstReads(
             Registry registry,
@@ -78,23 +79,26 @@ public final class FirstReads {
         return Kind.FIRST_READS.key(root.toString());
     }
 
-    /** A machine is about to start from the disk with that manifest. Returns at once. */
+    /** Notes that a VM is about to start from the disk with that manifest. Does not block. */
     void starts(ChunkId root) {
         starts(root, extents -> arrivals.expect(root, extents));
     }
 
-    /** The same of a saved memory and its pieces; {@code first} hears what others touched first. */
+    /**
+     * Notes that a VM is about to start from a disk or saved memory. If its first reads are known, {@code first}
+     * receives them.
+     */
     void starts(ChunkId root, Consumer<int[]> first) {
         Optional<Entry> known = registry.now().get(key(root));
         if (known.isPresent()) {
             blocking.execute(() -> expect(root, ChunkId.ofHex(known.get().value()), first));
         } else if (watched.putIfAbsent(root, new LinkedHashSet<>()) == null) {
             CompletableFuture.delayedExecutor(watchMs, TimeUnit.MILLISECONDS, blocking)
-                    .execute(() -> keep(root, watched.remove(root)));
+                    .execute(() -> save(root, watched.remove(root)));
         }
     }
 
-    /** A VM is placed on this host: what its boot will ask for comes now, side by side, and not piece by piece once its turn has come. Returns at once. */
+    /** Fetches in parallel the chunks that a newly placed VM will read while it boots. Does not block. */
     void prefetch(ResolvedSpec vm) {
         ImageLinux linux = vm.linux();
         if (linux != null && vm.base() == null) {
@@ -111,7 +115,7 @@ public final class FirstReads {
         }
     }
 
-    /** @param list names the extents that are wanted; null for all */
+    /** @param list the chunk that lists the wanted extents; null for all extents */
     private void prefetch(ChunkId root, ChunkId list) {
         if (!prefetching.add(root)) {
             return;
@@ -121,7 +125,7 @@ public final class FirstReads {
                 .whenComplete((done, failure) -> {
                     prefetching.remove(root);
                     if (failure != null) {
-                        LOG.info("{} is not brought ahead: {}", root, Causes.text(failure));
+                        LOG.info("cannot prefetch {}: {}", root, Causes.text(failure));
                     }
                 });
     }
@@ -145,12 +149,12 @@ public final class FirstReads {
         return extents;
     }
 
-    /** Machines read these extents of a disk. Returns at once. */
+    /** Records that VMs have read these extents of a disk. Does not block. */
     public void read(ChunkId root, int[] extents) {
         Set<Integer> seen = watched.get(root);
         if (seen != null) {
             synchronized (seen) {
-                for (int i = 0; i < extents.length && seen.size() < MOST; i++) {
+                for (int i = 0; i < extents.length && seen.size() < MAX_EXTENTS; i++) {
                     seen.add(extents[i]);
                 }
             }
@@ -161,11 +165,11 @@ public final class FirstReads {
         try {
             first.accept(extents(list));
         } catch (IOException e) {
-            LOG.info("what is read first of the disk {} is not known here: {}", root, e.getMessage());
+            LOG.info("cannot load the prefetch list of disk {}: {}", root, e.getMessage());
         }
     }
 
-    private void keep(ChunkId root, Set<Integer> seen) {
+    private void save(ChunkId root, Set<Integer> seen) {
         ByteBuffer numbers;
         synchronized (seen) {
             numbers = ByteBuffer.allocateDirect(seen.size() * Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
@@ -184,7 +188,7 @@ public final class FirstReads {
                     List.of(new Compare.Absent(key(root))),
                     List.of(new Op.Put(key(root), list.toString()))));
         } catch (IOException e) {
-            LOG.info("what is read first of the disk {} is not kept: {}", root, e.getMessage());
+            LOG.info("cannot save the prefetch list of disk {}: {}", root, e.getMessage());
         }
     }
 }

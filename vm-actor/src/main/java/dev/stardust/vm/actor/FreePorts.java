@@ -14,13 +14,13 @@ import java.nio.channels.NetworkChannel;
 import java.nio.channels.ServerSocketChannel;
 
 /**
- * Tries the ports of a VM on QEMU before it starts. One that goes on from saved memory would else run without them: QEMU is told of them
- * afterwards, as after a migration.
+ * Checks that the published ports of a VM on QEMU are free before the VM starts. QEMU adds the port forwards of a
+ * restored VM only after it has resumed, so without this check the VM would run without them.
  */
 final class FreePorts {
     private FreePorts() {}
 
-    /** @throws ClusterException CONFLICT that says who has one of them, if that is a VM of these */
+    /** @throws ClusterException CONFLICT if a port is taken; the message names the VM that has it, if any */
     static void require(ResolvedSpec vm, VmRecords others) throws IOException {
         for (PortForward port : vm.hostPorts()) {
             String address = Nic.hostAddress(port);
@@ -32,11 +32,11 @@ final class FreePorts {
                 String why = others.all().values().stream()
                         .filter(other -> other.state() == VmState.RUNNING)
                         .filter(other -> other.spec().hostPorts().stream().anyMatch(port::collides))
-                        .map(other -> "leads to VM " + other.name() + " already")
+                        .map(other -> "is already forwarded to VM " + other.name())
                         .findFirst()
-                        .orElse("cannot be had at " + address + " (" + e.getMessage() + ")");
+                        .orElse("cannot be opened on " + address + " (" + e.getMessage() + ")");
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "port " + port.hostPort() + " of this host " + why + ": give another");
+                        ErrorCode.CONFLICT, "host port " + port.hostPort() + " " + why + ". Choose another port");
             }
         }
     }

@@ -34,16 +34,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The disks of running VMs whose top layers were frozen: chunks are made of what was frozen, and then take its place. Layers are numbered
- * as in {@link DiskLayers}; 0 stands for a disk that was not frozen.
+ * Turns the frozen layers of a VM's disks into chunks during a snapshot, and then rebases the disks onto those chunks.
+ * Layers are numbered as in {@link DiskLayers}; 0 means that a disk was not frozen.
  */
 final class FrozenDisks {
     private static final Logger LOG = LoggerFactory.getLogger(FrozenDisks.class);
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int THREADS = 2;
 
-    /** A machine that is over lets go of its disks a moment later. */
-    private static final long LETS_GO_NS = TimeUnit.SECONDS.toNanos(10);
+    /** A stopped machine releases its disks after a short delay. */
+    private static final long RELEASE_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
 
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -57,12 +57,12 @@ final class FrozenDisks {
         this.blocking = blocking;
     }
 
-    /** Has the next layers made ahead; they are made in time without this, too. */
+    /** Asks the worker to create the next layers before the pause. If this fails, it creates them during the pause. */
     static CompletionStage<?> prepare(RemoteMachine machine) {
         return machine.request(DiskOps.PREPARE, Map.of(), TIMEOUT).exceptionally(failure -> null);
     }
 
-    /** Makes what was frozen readable; that of a machine that is over is. */
+    /** Flushes the frozen layers so that they can be read. A machine that has exited needs no flush. */
     static CompletionStage<?> flush(RemoteMachine machine) {
         return machine.request(DiskOps.FLUSH, Map.of(), TIMEOUT).exceptionally(failure -> {
             if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.NO_SUCH_VM) {
@@ -72,14 +72,17 @@ final class FrozenDisks {
         });
     }
 
-    /** Freezes a disk that no machine has, so that one may have it from then on; gives 0 if it is as it began. */
+    /**
+     * Freezes the disk of a stopped VM, which may then start again. Returns the new layer, or 0 if the disk is
+     * unchanged.
+     */
     int freeze(ResolvedSpec vm, int disk) throws IOException {
         DiskLayers layers = host.layers(vm, disk, 0);
         if (!Files.exists(layers.delta())) {
             return 0;
         }
-        Manifest before = ground(layers);
-        long endNs = System.nanoTime() + LETS_GO_NS;
+        Manifest before = baseManifest(layers);
+        long endNs = System.nanoTime() + RELEASE_TIMEOUT_NS;
         while (true) {
             try (MachineDisk all =
                     MachineDisk.open(layers, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.WRITE)) {
@@ -93,7 +96,7 @@ final class FrozenDisks {
         }
     }
 
-    /** Gives another folder the files of what lies below a layer. */
+    /** Hard-links the files below a layer into another directory. */
     void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
         DiskLayers frozen = host.layers(vm, disk, layer).below(layer);
         for (int n = 0; n <= frozen.top(); n++) {
@@ -107,25 +110,31 @@ final class FrozenDisks {
         }
     }
 
-    /** Makes chunks of frozen layers; the id of their manifest. They are durable after the sink's next sync. */
+    /**
+     * Stores frozen layers as chunks and returns the id of their manifest. The chunks are durable after the sink's next
+     * sync.
+     */
     ChunkId seal(DiskLayers frozen, ChunkSink sink) throws IOException {
-        Manifest before = ground(frozen);
+        Manifest before = baseManifest(frozen);
         try (MachineDisk below =
                 MachineDisk.open(frozen, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.FROZEN)) {
-            ChunkSink both = new HereToo(sink, chunks.store());
+            ChunkSink both = new AlsoLocal(sink, chunks.store());
             return ManifestStore.write(below.seal(before, both, THREADS), both);
         }
     }
 
-    private Manifest ground(DiskLayers layers) throws IOException {
+    private Manifest baseManifest(DiskLayers layers) throws IOException {
         ExtentMap map = ExtentMap.open(layers.extents(layers.ground()));
         return map.manifest().isZero()
                 ? Manifest.builder(map.sizeBytes()).build()
                 : ManifestStore.read(map.manifest(), chunks.tier());
     }
 
-    /** Keeps what the disk is to read from then on, whichever hosts the ring keeps it on. */
-    private record HereToo(ChunkSink ring, ChunkStore store) implements ChunkSink {
+    /**
+     * Also stores each chunk locally, whichever hosts hold its replicas, because the disk reads from it after the
+     * rebase.
+     */
+    private record AlsoLocal(ChunkSink ring, ChunkStore store) implements ChunkSink {
         @Override
         public int put(ChunkId id, ByteBuffer raw) throws IOException {
             int stored = ring.put(id, raw);
@@ -140,12 +149,12 @@ final class FrozenDisks {
         }
     }
 
-    /** Lets chunks take the place of what was frozen. Where that fails the disk takes more room, and works as well. */
-    CompletionStage<?> lieOn(ResolvedSpec vm, RemoteMachine machine, int[] layers, List<ChunkId> roots) {
+    /** Replaces the frozen layers with the new chunks. If this fails, the disk still works but uses more space. */
+    CompletionStage<?> rebase(ResolvedSpec vm, RemoteMachine machine, int[] layers, List<ChunkId> roots) {
         return each(vm.name(), layers, disk -> CompletableFuture.runAsync(
                         () -> {
                             try {
-                                host.lieOn(vm, disk, layers[disk], roots.get(disk));
+                                host.rebase(vm, disk, layers[disk], roots.get(disk));
                             } catch (IOException e) {
                                 throw new UncheckedIOException(e);
                             }
@@ -154,7 +163,7 @@ final class FrozenDisks {
                 .thenCompose(made -> machine.request(DiskOps.REBASE, new DiskOps.Layer(disk, layers[disk]), TIMEOUT)));
     }
 
-    /** Takes the layers away again: no chunks came of what was frozen. */
+    /** Undoes the freeze after a failed snapshot. */
     static CompletionStage<?> thaw(String vm, RemoteMachine machine, int[] layers) {
         return each(vm, layers, disk -> machine.request(DiskOps.THAW, new DiskOps.Layer(disk, layers[disk]), TIMEOUT));
     }
@@ -171,7 +180,11 @@ final class FrozenDisks {
             if (layers[disk] > 0) {
                 done = done.thenCompose(before -> step.of(disk)).handle((all, failure) -> {
                     if (failure != null && !isGone(Causes.of(failure))) {
-                        LOG.warn("disk {} of VM {} keeps a layer more: {}", disk, vm, Causes.text(failure));
+                        LOG.warn(
+                                "cannot merge the snapshot layer of disk {} of VM {}; the disk works but uses more space: {}",
+                                disk,
+                                vm,
+                                Causes.text(failure));
                     }
                     return null;
                 });
@@ -180,7 +193,7 @@ final class FrozenDisks {
         return done;
     }
 
-    /** Whether the VM was removed meanwhile, as those of one short command are. */
+    /** Returns whether the VM was removed in the meantime, which is common for VMs that run one short command. */
     private static boolean isGone(Throwable cause) {
         return cause instanceof NoSuchFileException
                 || cause.getCause() instanceof NoSuchFileException

@@ -37,24 +37,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The agents in the guests of this host: a connection to each, kept as long as its VM runs. A thin shell around {@link GuestCare}: all it
- * keeps belongs to one thread, and no call waits.
+ * Keeps a connection to the guest agent of every running VM on this host. {@link AgentSupervisor} makes the decisions, and
+ * this class performs them. All state is confined to one thread, and no method blocks.
  */
 final class GuestAgents {
     private static final Logger LOG = LoggerFactory.getLogger(GuestAgents.class);
 
-    /** Until somebody who looks on says how large it is. */
+    /** The terminal size until an attached client reports its own. */
     private static final GuestCommand.TerminalSize TERMINAL = new GuestCommand.TerminalSize(80, 24);
 
     private static final int SEED_BYTES = 64;
     private static final int IDENTITY_DIGITS = 32;
 
-    /** Gets what happens to guests. Called on the thread of this; must not wait. */
+    /** Receives guest events. Called on the event loop, so it must not block. */
     interface Listener {
-        /** It looks like that now. */
-        void guestIs(String vm, GuestView view);
+        /** The guest's readiness or health has changed. */
+        void statusChanged(String vm, GuestView view);
 
-        /** The command that it is there for is over, or could not be started. */
+        /** The VM's main command has exited or could not be started. */
         void commandEnded(String vm, String reason, int code);
     }
 
@@ -62,7 +62,7 @@ final class GuestAgents {
         private final String vm;
         private final ResolvedSpec spec;
         private final GuestNetwork network;
-        private final GuestCare care;
+        private final AgentSupervisor supervisor;
         private GuestAgent agent;
         private long connection;
         private boolean workloadKnown;
@@ -75,7 +75,7 @@ final class GuestAgents {
             this.vm = vm;
             this.spec = spec;
             this.network = network;
-            this.care = new GuestCare(
+            this.supervisor = new AgentSupervisor(
                     spec.base() != null,
                     spec.extras().mounts() || asksAgent(workload),
                     workload != null && !workload.command().isEmpty(),
@@ -87,7 +87,7 @@ final class GuestAgents {
         return workload != null && workload.guest().asksAgent();
     }
 
-    /** Somebody who needs an agent. */
+    /** A caller that waits for an agent. */
     private record Waiter(boolean workload, CompletableFuture<GuestAgent> agent) {}
 
     private final Path vmsDir;
@@ -96,28 +96,28 @@ final class GuestAgents {
     private final Executor threads;
     private final LongSupplier clockMs;
 
-    // Of the loop alone.
+    // Confined to the event loop.
     private final Map<String, Guest> guests = new HashMap<>();
     private final Map<String, List<Waiter>> waiters = new HashMap<>();
     private Listener listener = new Listener() {
         @Override
-        public void guestIs(String vm, GuestView view) {
-            LOG.debug("nobody is told that the guest of {} is {}", vm, view);
+        public void statusChanged(String vm, GuestView view) {
+            LOG.debug("no listener for the status of guest {}: {}", vm, view);
         }
 
         @Override
         public void commandEnded(String vm, String reason, int code) {
-            LOG.debug("nobody is told of {}: {}", vm, reason);
+            LOG.debug("no listener for the exit of VM {}: {}", vm, reason);
         }
     };
 
     /**
-     * None yet.
+     * Creates a manager without connections.
      *
-     * @param boots hears when an agent answers for the first time
-     * @param loop the one thread that all here runs on
-     * @param threads where files and sockets may be waited for
-     * @param clockMs a clock that never goes back
+     * @param boots is notified when an agent responds for the first time
+     * @param loop the single thread that owns all state
+     * @param threads executor for blocking file and socket calls
+     * @param clockMs a monotonic clock
      */
     GuestAgents(Path vmsDir, SavedBoots boots, Executor loop, Executor threads, LongSupplier clockMs) {
         this.vmsDir = vmsDir;
@@ -127,35 +127,35 @@ final class GuestAgents {
         this.clockMs = clockMs;
     }
 
-    /** From now on that one is told. */
-    void tell(Listener told) {
+    void setListener(Listener told) {
         loop.execute(() -> listener = told);
     }
 
     /**
-     * A VM runs here; to be called as often as one likes, the listener learns what is known of it.
+     * Starts to manage the agent of a running VM. A repeated call only reports the guest's status to the listener
+     * again.
      *
-     * @param network what the host made for it
+     * @param network the interfaces that the host created for the VM
      */
-    void runs(String vm, ResolvedSpec spec, GuestNetwork network) {
+    void vmRunning(String vm, ResolvedSpec spec, GuestNetwork network) {
         loop.execute(() -> {
             Guest known = guests.get(vm);
             if (known != null) {
-                listener.guestIs(vm, known.care.view());
+                listener.statusChanged(vm, known.supervisor.view());
                 return;
             }
             Guest guest = new Guest(vm, spec, network);
             guests.put(vm, guest);
-            perform(guest, guest.care.begin());
+            perform(guest, guest.supervisor.begin());
         });
     }
 
     /**
-     * A VM does not run here, or no more.
+     * Closes the agent connection of a VM that is not running on this host.
      *
-     * @param why what is told to those who wait for its agent
+     * @param why the error for callers that wait for its agent
      */
-    void ends(String vm, String why) {
+    void vmStopped(String vm, String why) {
         loop.execute(() -> {
             Guest guest = guests.remove(vm);
             if (guest != null && guest.agent != null) {
@@ -167,10 +167,10 @@ final class GuestAgents {
     }
 
     /**
-     * The agent of a VM that runs here or is about to, as soon as it answers.
+     * Returns the agent of a running or starting VM as soon as it responds.
      *
-     * @param workload whether only once the command runs that the VM is there for
-     * @param limitMs how long to wait
+     * @param workload whether to wait also until the VM's main command has started
+     * @param limitMs timeout in milliseconds
      */
     CompletionStage<GuestAgent> agent(String vm, boolean workload, long limitMs) {
         CompletableFuture<GuestAgent> agent = new CompletableFuture<>();
@@ -180,24 +180,24 @@ final class GuestAgents {
             if (guest != null && workload && guest.notStarted != null) {
                 fail(vm, true, guest.notStarted);
             } else if (guest != null) {
-                serve(guest);
+                completeWaiters(guest);
             }
             later(limitMs, () -> {
                 waiters.computeIfPresent(vm, (name, all) -> {
                     all.removeIf(waiter -> waiter.agent() == agent);
                     return all.isEmpty() ? null : all;
                 });
-                agent.completeExceptionally(new IOException("the agent in the guest of VM " + vm
-                        + " does not answer: 'stardust logs " + vm + "' shows how far it came"));
+                agent.completeExceptionally(new IOException("the guest agent of VM " + vm
+                        + " does not respond. Run 'stardust logs " + vm + "' to see how far the guest has booted"));
             });
         });
         return agent;
     }
 
     /**
-     * Asks a guest to shut down; completes when it has begun to, fails when no agent answers there.
+     * Asks a guest to shut down. Completes when the shutdown has begun, and fails if no agent is connected.
      *
-     * @param patienceS how long its command may take to end, or null for what its VM says
+     * @param patienceS grace period for the main command in seconds, or null for the VM's own setting
      */
     CompletionStage<Void> shutDown(String vm, Integer patienceS) {
         CompletableFuture<GuestSetup> setup = new CompletableFuture<>();
@@ -214,7 +214,7 @@ final class GuestAgents {
                 .thenCompose(asked -> asked);
     }
 
-    /** What the agent in a guest measures, by name with the unit last; fails when none answers there. */
+    /** Returns the guest agent's metrics. Each name ends with its unit. Fails if no agent is connected. */
     CompletionStage<SortedMap<String, Long>> metrics(String vm) {
         return connected(vm).thenCompose(GuestAgent::metrics);
     }
@@ -224,7 +224,7 @@ final class GuestAgents {
         loop.execute(() -> {
             Guest guest = guests.get(vm);
             if (guest == null || guest.agent == null) {
-                agent.completeExceptionally(new IOException("no agent answers in the guest of VM " + vm));
+                agent.completeExceptionally(new IOException("no guest agent responds in VM " + vm));
             } else {
                 agent.complete(guest.agent);
             }
@@ -232,25 +232,26 @@ final class GuestAgents {
         return agent;
     }
 
-    private void perform(Guest guest, List<GuestCare.Step> steps) {
-        for (GuestCare.Step step : steps) {
-            if (step instanceof GuestCare.Do what) {
+    private void perform(Guest guest, List<AgentSupervisor.Step> steps) {
+        for (AgentSupervisor.Step step : steps) {
+            if (step instanceof AgentSupervisor.Do what) {
                 perform(guest, what);
-            } else if (step instanceof GuestCare.Tell tell) {
-                listener.guestIs(guest.vm, tell.view());
-            } else if (step instanceof GuestCare.End end) {
+            } else if (step instanceof AgentSupervisor.Report tell) {
+                listener.statusChanged(guest.vm, tell.view());
+            } else if (step instanceof AgentSupervisor.Exit end) {
                 ended(guest, end);
             }
         }
-        serve(guest);
+        completeWaiters(guest);
         wakeLater(guest);
     }
 
-    private void perform(Guest guest, GuestCare.Do what) {
+    private void perform(Guest guest, AgentSupervisor.Do what) {
         switch (what) {
             case CONNECT -> connect(guest);
             case CLOSE -> guest.agent.close();
-            case KEEP_BOOT -> then(guest, boots.ready(guest.vm), (done, failure) -> guest.care.goesOn(now()));
+            case KEEP_BOOT ->
+                then(guest, boots.agentResponded(guest.vm), (done, failure) -> guest.supervisor.bootCached(now()));
             case IDENTIFY -> identify(guest);
             case SET_TIME -> setTime(guest);
             case PREPARE -> then(guest, prepare(guest), (done, failure) -> prepared(guest, failure));
@@ -258,22 +259,24 @@ final class GuestAgents {
                 then(
                         guest,
                         guest.agent.workloadStatus(),
-                        (status, failure) ->
-                                failure == null ? guest.care.workloadIs(status, now()) : misunderstood(guest, failure));
+                        (status, failure) -> failure == null
+                                ? guest.supervisor.workloadStatus(status, now())
+                                : protocolError(guest, failure));
             case START_WORKLOAD -> then(guest, startWorkload(guest), (done, failure) -> started(guest, failure));
             case FOLLOW -> follow(guest);
             case PING ->
                 then(
                         guest,
                         guest.agent.ping(),
-                        (done, failure) -> failure == null ? guest.care.pong(now()) : List.of());
+                        (done, failure) -> failure == null ? guest.supervisor.pong(now()) : List.of());
             case CHECK_HEALTH -> check(guest);
             case STOP_CHECK -> stopCheck(guest);
         }
     }
 
-    /** What comes of it is an event, unless the connection is another by then. */
-    private <T> void then(Guest guest, CompletionStage<T> stage, BiFunction<T, Throwable, List<GuestCare.Step>> event) {
+    /** Passes the stage's result to the state machine, unless the connection has been replaced by then. */
+    private <T> void then(
+            Guest guest, CompletionStage<T> stage, BiFunction<T, Throwable, List<AgentSupervisor.Step>> event) {
         long connection = guest.connection;
         stage.whenComplete((value, failure) -> loop.execute(() -> {
             if (guests.get(guest.vm) == guest && guest.connection == connection) {
@@ -285,10 +288,10 @@ final class GuestAgents {
     private void connect(Guest guest) {
         Path folder = vmsDir.resolve(guest.vm);
         guest.connection++;
-        // QEMU has a port for every guest.
+        // QEMU creates an agent port for every VM, even for the test guest, which has no agent.
         boolean deaf = guest.spec.hypervisor() == Hypervisor.QEMU && guest.spec.isTestGuest();
-        if (deaf || (guest.spec.linux() == null && !AgentSocket.isIn(folder))) {
-            perform(guest, guest.care.absent());
+        if (deaf || (guest.spec.linux() == null && !AgentSocket.existsIn(folder))) {
+            perform(guest, guest.supervisor.absent());
             return;
         }
         CompletionStage<GuestAgent> connected = AgentSocket.connect(folder, guest.vm, threads);
@@ -297,35 +300,41 @@ final class GuestAgents {
                 agent.close();
             }
         }));
-        then(guest, connected, (agent, failure) -> failure == null ? up(guest, agent) : down(guest, failure));
+        then(
+                guest,
+                connected,
+                (agent, failure) -> failure == null ? onConnected(guest, agent) : onConnectFailed(guest, failure));
     }
 
-    private List<GuestCare.Step> up(Guest guest, GuestAgent agent) {
-        LOG.info("the agent in the guest of {} answers", guest.vm);
+    private List<AgentSupervisor.Step> onConnected(Guest guest, GuestAgent agent) {
+        LOG.info("connected to the guest agent of VM {}", guest.vm);
         guest.agent = agent;
         then(guest, agent.ended(), (done, failure) -> lost(guest));
-        return guest.care.connected(now());
+        return guest.supervisor.connected(now());
     }
 
-    private List<GuestCare.Step> down(Guest guest, Throwable failure) {
-        LOG.debug("the agent in the guest of {} does not answer", guest.vm, failure);
-        return guest.care.notConnected(now());
+    private List<AgentSupervisor.Step> onConnectFailed(Guest guest, Throwable failure) {
+        LOG.debug("the guest agent of VM {} does not respond", guest.vm, failure);
+        return guest.supervisor.notConnected(now());
     }
 
-    private List<GuestCare.Step> lost(Guest guest) {
-        LOG.info("the agent in the guest of {} is gone", guest.vm);
+    private List<AgentSupervisor.Step> lost(Guest guest) {
+        LOG.info("lost the connection to the guest agent of VM {}", guest.vm);
         guest.agent = null;
         guest.check = null;
         guest.workloadKnown = false;
-        return guest.care.lost(now());
+        return guest.supervisor.lost(now());
     }
 
-    private static List<GuestCare.Step> misunderstood(Guest guest, Throwable failure) {
-        LOG.warn("the agent in the guest of {}: {}", guest.vm, Causes.text(failure));
-        return guest.care.misunderstood();
+    private static List<AgentSupervisor.Step> protocolError(Guest guest, Throwable failure) {
+        LOG.warn("unexpected response from the guest agent of VM {}: {}", guest.vm, Causes.text(failure));
+        return guest.supervisor.protocolError();
     }
 
-    /** Always the same for the same VM, so that a guest which has moved keeps what it is. One that went back stays who it was. */
+    /**
+     * Gives a clone its own machine id, host name and addresses. The id is stable, so a migration does not change it. A
+     * VM that was restored from its own snapshot keeps its identity and only gets a new random seed.
+     */
     private static void identify(Guest guest) {
         byte[] who = (guest.spec.memory() + "/" + guest.vm).getBytes(StandardCharsets.UTF_8);
         byte[] seed = new byte[SEED_BYTES];
@@ -348,31 +357,31 @@ final class GuestAgents {
         }
         told.whenComplete((done, failure) -> {
             if (failure != null) {
-                LOG.warn("{} is a clone and cannot be told: {}", guest.vm, Causes.text(failure));
+                LOG.warn("cannot give the cloned VM {} its own identity: {}", guest.vm, Causes.text(failure));
             }
         });
     }
 
-    /** A guest that was saved, moved or without power has a clock that stands behind. */
+    /** The guest's clock lags after a restore, a migration or a suspend. */
     private static void setTime(Guest guest) {
         guest.agent.setTime(Instant.now()).whenComplete((done, failure) -> {
             if (failure != null) {
-                LOG.info("the clock of {} cannot be set: {}", guest.vm, Causes.text(failure));
+                LOG.info("cannot set the clock of VM {}: {}", guest.vm, Causes.text(failure));
             }
         });
     }
 
-    /** Something that the guest is to have at a path. */
+    /** A volume or host directory to mount in the guest. */
     private record Mount(String path, String what, Supplier<CompletionStage<Void>> work) {
         CompletionStage<Void> make() {
-            String failed = what + " cannot be mounted at " + path;
+            String failed = "cannot mount " + what + " at " + path;
             return work.get()
                     .exceptionallyCompose(failure -> CompletableFuture.failedFuture(
                             Causes.of(failure) instanceof AgentException e ? e.about(failed) : failure));
         }
     }
 
-    /** The volumes one after the other, those first that others lie in; then the rest. */
+    /** Mounts the volumes and host directories one by one, parents first, and then applies the other guest settings. */
     private static CompletionStage<Void> prepare(Guest guest) {
         GuestAgent agent = guest.agent;
         List<Mount> mounts = new ArrayList<>();
@@ -388,7 +397,7 @@ final class GuestAgents {
             String tag = HostFolders.tag(i);
             mounts.add(new Mount(
                     folder.path(),
-                    "folder " + folder.folder(),
+                    "host directory " + folder.folder(),
                     () -> agent.mountFolder(tag, folder.path(), folder.readOnly())));
         }
         mounts.sort(Comparator.comparing(Mount::path));
@@ -402,16 +411,16 @@ final class GuestAgents {
                 : mounted;
     }
 
-    private List<GuestCare.Step> prepared(Guest guest, Throwable failure) {
+    private List<AgentSupervisor.Step> prepared(Guest guest, Throwable failure) {
         if (failure == null) {
-            return guest.care.prepared(now());
+            return guest.supervisor.prepared(now());
         }
-        // Where the connection was lost the next one does it.
+        // If the connection was lost, the next connection repeats the setup.
         then(
                 guest,
                 guest.agent.ping(),
                 (done, lost) ->
-                        lost == null ? guest.care.notPrepared(Causes.text(failure), errno(failure)) : List.of());
+                        lost == null ? guest.supervisor.notPrepared(Causes.text(failure), errno(failure)) : List.of());
         return List.of();
     }
 
@@ -432,50 +441,51 @@ final class GuestAgents {
                                 workload.terminal() ? TERMINAL : null,
                                 workload.input()),
                         secrets))
-                .thenAccept(pid -> LOG.info("the command of {} runs as {}", guest.vm, pid));
+                .thenAccept(pid -> LOG.info("the main command of VM {} is running with pid {}", guest.vm, pid));
     }
 
-    private List<GuestCare.Step> started(Guest guest, Throwable failure) {
+    private List<AgentSupervisor.Step> started(Guest guest, Throwable failure) {
         if (failure == null) {
-            return guest.care.workloadRuns(now());
+            return guest.supervisor.workloadRuns(now());
         }
         int errno = errno(failure);
-        // Whether it was started when the connection was lost is asked by the next one.
+        // If the connection was lost, the next connection asks whether the command has started.
         then(
                 guest,
                 guest.agent.ping(),
-                (done, lost) ->
-                        lost == null ? guest.care.workloadNotStarted(Causes.text(failure), errno, now()) : List.of());
+                (done, lost) -> lost == null
+                        ? guest.supervisor.workloadNotStarted(Causes.text(failure), errno, now())
+                        : List.of());
         return List.of();
     }
 
     private void follow(Guest guest) {
         guest.workloadKnown = true;
-        IgnoredOutput drain = new IgnoredOutput();
+        DiscardedOutput drain = new DiscardedOutput();
         CompletionStage<Execution> attached = guest.agent.attach(drain);
         then(guest, attached, (execution, failure) -> {
             if (failure != null) {
-                return misunderstood(guest, failure);
+                return protocolError(guest, failure);
             }
-            drain.of(execution);
-            // A connection that is lost is told by itself.
-            then(guest, execution.exit(), (status, lost) -> lost == null ? guest.care.exited(status) : List.of());
+            drain.attach(execution);
+            // A lost connection is reported separately.
+            then(guest, execution.exit(), (status, lost) -> lost == null ? guest.supervisor.exited(status) : List.of());
             return List.of();
         });
     }
 
     private void check(Guest guest) {
-        IgnoredOutput drain = new IgnoredOutput();
+        DiscardedOutput drain = new DiscardedOutput();
         then(guest, guest.agent.start(healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
             if (failure != null) {
-                return guest.care.checked(false, now());
+                return guest.supervisor.checked(false, now());
             }
-            guest.check = drain.of(execution);
+            guest.check = drain.attach(execution);
             then(
                     guest,
                     execution.exit(),
                     (status, lost) -> guest.check == execution
-                            ? guest.care.checked(lost == null && status.code() == 0, now())
+                            ? guest.supervisor.checked(lost == null && status.code() == 0, now())
                             : List.of());
             return List.of();
         });
@@ -497,11 +507,11 @@ final class GuestAgents {
         }
     }
 
-    private void ended(Guest guest, GuestCare.End end) {
+    private void ended(Guest guest, AgentSupervisor.Exit end) {
         LOG.info("VM {}: {}", guest.vm, end.reason());
-        if (end.errno() == 0 && guest.care.isUp()) {
+        if (end.errno() == 0 && guest.supervisor.isUp()) {
             guest.workloadKnown = true;
-            serve(guest);
+            completeWaiters(guest);
         } else {
             guest.notStarted = new CommandException(end.reason(), end.code());
             fail(guest.vm, true, guest.notStarted);
@@ -509,29 +519,30 @@ final class GuestAgents {
         listener.commandEnded(guest.vm, end.reason(), end.code());
     }
 
-    /** Gives those who wait what there is now. */
-    private void serve(Guest guest) {
-        if (guest.care.isAbsent()) {
-            IOException none = new IOException("no agent runs in the guest of VM " + guest.vm
-                    + ": it was not started from an image that has one, and has no vsock");
+    /** Completes or fails the waiting callers whose outcome is known by now. */
+    private void completeWaiters(Guest guest) {
+        if (guest.supervisor.isAbsent()) {
+            IOException none = new IOException("VM " + guest.vm
+                    + " has no guest agent: it was not started from an image that includes one, and it has no"
+                    + " vsock device");
             fail(guest.vm, true, none);
             fail(guest.vm, false, none);
-        } else if (!guest.care.hasCommand()) {
-            fail(guest.vm, true, new IOException("VM " + guest.vm + " is there for no command"));
+        } else if (!guest.supervisor.hasCommand()) {
+            fail(guest.vm, true, new IOException("VM " + guest.vm + " has no main command"));
         }
-        if (guest.care.isUp()) {
-            taken(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
+        if (guest.supervisor.isUp()) {
+            takeWaiters(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
             if (guest.workloadKnown) {
-                taken(guest.vm, true).forEach(waiter -> waiter.complete(guest.agent));
+                takeWaiters(guest.vm, true).forEach(waiter -> waiter.complete(guest.agent));
             }
         }
     }
 
     private void fail(String vm, boolean workload, IOException why) {
-        taken(vm, workload).forEach(waiter -> waiter.completeExceptionally(why));
+        takeWaiters(vm, workload).forEach(waiter -> waiter.completeExceptionally(why));
     }
 
-    private List<CompletableFuture<GuestAgent>> taken(String vm, boolean workload) {
+    private List<CompletableFuture<GuestAgent>> takeWaiters(String vm, boolean workload) {
         List<CompletableFuture<GuestAgent>> taken = new ArrayList<>();
         List<Waiter> all = waiters.getOrDefault(vm, List.of());
         for (Iterator<Waiter> each = all.iterator(); each.hasNext(); ) {
@@ -548,9 +559,9 @@ final class GuestAgents {
     }
 
     private void wakeLater(Guest guest) {
-        long atMs = guest.care.wakeAtMs();
+        long atMs = guest.supervisor.wakeAtMs();
         if (atMs >= guest.wakeAtMs && guest.wakeAtMs > now()) {
-            return; // It is woken before then.
+            return; // An earlier wake-up is already scheduled.
         }
         guest.wakeAtMs = atMs;
         if (atMs != Long.MAX_VALUE) {
@@ -561,7 +572,7 @@ final class GuestAgents {
     private void wake(Guest guest, long atMs) {
         if (guests.get(guest.vm) == guest && guest.wakeAtMs == atMs) {
             guest.wakeAtMs = Long.MAX_VALUE;
-            perform(guest, guest.care.wake(now()));
+            perform(guest, guest.supervisor.wake(now()));
         }
     }
 
@@ -573,8 +584,8 @@ final class GuestAgents {
         return clockMs.getAsLong();
     }
 
-    /** Ends all connections. */
+    /** Closes all connections. */
     void close() {
-        List.copyOf(guests.keySet()).forEach(vm -> ends(vm, "the node ends"));
+        List.copyOf(guests.keySet()).forEach(vm -> vmStopped(vm, "the node is shutting down"));
     }
 }

@@ -23,15 +23,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Files on their way between people and the guests of this host: each lies in a file of this host in between, so that either side may
- * break off and go on. Thread safe; no call waits.
+ * Copies files between clients and the guests of this host. Each file passes through a spool file on the host, so that
+ * an interrupted transfer on either side can be resumed. Thread-safe; no method blocks.
  */
 final class GuestCopies {
     private static final int MAX_COPIES = 64;
     private static final int NAME_DIGITS = 32;
     private static final long LONGEST_WAIT_MS = 1_000;
     private static final long IDLE_MS = 60_000;
-    private static final Duration KEPT = Duration.ofHours(24);
+    private static final Duration RETENTION = Duration.ofHours(24);
     private static final int PERMISSIONS = 0777;
 
     private final Path folder;
@@ -55,10 +55,10 @@ final class GuestCopies {
     }
 
     /**
-     * None yet.
+     * Creates the copy service.
      *
-     * @param folder for what is on its way
-     * @param threads where files may be read and written, and guests waited for
+     * @param folder directory for the spool files
+     * @param threads executor for file I/O and for waiting on guests
      */
     GuestCopies(Path folder, GuestAgents agents, Executor threads, LongSupplier clockMs) {
         this.folder = folder;
@@ -67,7 +67,7 @@ final class GuestCopies {
         this.clockMs = clockMs;
     }
 
-    /** Something with a file that may fail. */
+    /** A copy step that performs file I/O. */
     private interface Work {
         CompletionStage<CopyPart> run() throws IOException;
     }
@@ -86,15 +86,15 @@ final class GuestCopies {
                 .exceptionally(failure -> CopyPart.failed(Causes.text(failure)));
     }
 
-    /** Begins one, or goes on with one that broke off: tells from where on the file is to be sent. */
+    /** Starts a copy or resumes an interrupted one. The result has the offset from which the client must send. */
     CompletionStage<CopyPart> begin(String vm, String id, CopyOrder order, long waitMs) {
         return doing(() -> {
             if (order.sizeBytes() < 0) {
-                throw new IOException("a file of " + order.sizeBytes() + " bytes");
+                throw new IOException("invalid file size: " + order.sizeBytes() + " bytes");
             }
             Files.createDirectories(folder);
             removeOld();
-            Copy copy = enter(vm, id, order);
+            Copy copy = register(vm, id, order);
             if (order.toGuest()) {
                 long there = Files.exists(copy.spool) ? Files.size(copy.spool) : 0;
                 return CompletableFuture.completedFuture(CopyPart.at(Math.min(there, order.sizeBytes())));
@@ -110,33 +110,35 @@ final class GuestCopies {
         });
     }
 
-    private synchronized Copy enter(String vm, String id, CopyOrder order) throws IOException {
+    private synchronized Copy register(String vm, String id, CopyOrder order) throws IOException {
         Path spool = folder.resolve(name(vm, order));
         Copy same = null;
         for (Map.Entry<String, Copy> known : Map.copyOf(copies).entrySet()) {
             Copy copy = known.getValue();
             boolean idle = clockMs.getAsLong() - copy.usedMs > IDLE_MS;
             if (copy.spool.equals(spool)) {
-                // Whoever began it is gone, or is asked to do it again.
+                // The new session replaces the one that started this copy. If that client is still there, it is told to
+                // retry.
                 same = copy;
                 copies.remove(known.getKey());
-            } else if (idle && !isUnderWay(copy)) {
+            } else if (idle && !isTransferring(copy)) {
                 copies.remove(known.getKey());
             }
         }
         if (copies.size() == MAX_COPIES) {
-            throw new IOException(MAX_COPIES + " files are copied on this host: try again when some are done");
+            throw new IOException("the host has reached its limit of " + MAX_COPIES
+                    + " concurrent file copies. Try again when some have finished");
         }
-        if (same != null && order.toGuest() && isUnderWay(same)) {
-            throw new IOException("this file is being copied to " + order.path() + " already");
+        if (same != null && order.toGuest() && isTransferring(same)) {
+            throw new IOException("this file is already being copied to " + order.path());
         }
-        Copy copy = same != null && isUnderWay(same) ? same : new Copy(vm, order, spool);
+        Copy copy = same != null && isTransferring(same) ? same : new Copy(vm, order, spool);
         copy.usedMs = clockMs.getAsLong();
         copies.put(id, copy);
         return copy;
     }
 
-    private static boolean isUnderWay(Copy copy) {
+    private static boolean isTransferring(Copy copy) {
         synchronized (copy) {
             return copy.transfer != null && !copy.transfer.isDone();
         }
@@ -154,9 +156,9 @@ final class GuestCopies {
         return Sha256.of(all).substring(0, NAME_DIGITS);
     }
 
-    /** What nobody came back for. */
+    /** Deletes the spool files of copies that were never resumed. */
     private void removeOld() throws IOException {
-        FileTime limit = FileTime.fromMillis(System.currentTimeMillis() - KEPT.toMillis());
+        FileTime limit = FileTime.fromMillis(System.currentTimeMillis() - RETENTION.toMillis());
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
             for (Path file : files) {
                 Object changed = Files.getAttribute(file, "unix:ctime");
@@ -167,12 +169,13 @@ final class GuestCopies {
         }
     }
 
-    /** Does the next step. */
+    /** Performs one step of a copy. */
     CompletionStage<CopyPart> step(String vm, String id, CopyStep step) {
         Copy copy = used(vm, id);
         if (copy == null) {
             return CompletableFuture.completedFuture(CopyPart.failed(
-                    "this copy was given up, or the VM moved to another host: begin again to go on where it was"));
+                    "the copy session has expired, or the VM has migrated to another host. Run the copy again"
+                            + " to resume it"));
         }
         return switch (step.what()) {
             case PUT -> doing(() -> put(copy, step));
@@ -193,10 +196,11 @@ final class GuestCopies {
 
     private static CompletionStage<CopyPart> put(Copy copy, CopyStep step) throws IOException {
         if (step.offset() < 0 || step.offset() > copy.order.sizeBytes() - step.data().length) {
-            throw new IOException("a part at " + step.offset() + " of a file of " + copy.order.sizeBytes() + " bytes");
+            throw new IOException("the part at offset " + step.offset() + " does not fit in a file of "
+                    + copy.order.sizeBytes() + " bytes");
         }
-        if (isUnderWay(copy)) {
-            throw new IOException("the file is on its way to the guest already");
+        if (isTransferring(copy)) {
+            throw new IOException("cannot add data: the file is already being transferred to the guest");
         }
         try (FileChannel out = FileChannel.open(copy.spool, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             ByteBuffer bytes = ByteBuffer.wrap(step.data());
@@ -207,7 +211,7 @@ final class GuestCopies {
         return CompletableFuture.completedFuture(CopyPart.at(step.offset() + step.data().length));
     }
 
-    /** Waits a little for the guest. */
+    /** Starts the transfer to the guest if necessary, and waits up to a second for it to finish. */
     private CompletionStage<CopyPart> finish(Copy copy) throws IOException {
         CompletableFuture<Long> transfer;
         synchronized (copy) {
@@ -236,7 +240,7 @@ final class GuestCopies {
                         threads);
     }
 
-    /** As long and of the same time and permissions as the one it is a copy of. */
+    /** Gives the spool file the size, permissions and modification time of the client's file. */
     private static void complete(Copy copy) throws IOException {
         try (NativeFile file =
                 Files.exists(copy.spool) ? NativeFile.openWrite(copy.spool) : NativeFile.create(copy.spool)) {
@@ -249,7 +253,7 @@ final class GuestCopies {
     private static CompletionStage<CopyPart> get(Copy copy, long offset) throws IOException {
         synchronized (copy) {
             if (copy.transfer == null || !copy.transfer.isDone()) {
-                throw new IOException("the file has not come from the guest yet");
+                throw new IOException("the file has not been received from the guest yet");
             }
         }
         try (NativeFile file = NativeFile.openRead(copy.spool)) {

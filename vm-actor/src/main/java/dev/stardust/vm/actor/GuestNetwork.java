@@ -9,15 +9,16 @@ import java.util.Iterator;
 import java.util.List;
 
 /**
- * What a guest's networks are on its host.
+ * The MAC addresses and the IP configuration that a host has assigned to a guest's network interfaces.
  *
- * @param macs hardware addresses of its interfaces in order
- * @param address of the first, in the words of its agent; null if the guest is to keep its IP addresses
+ * @param macs the MAC addresses, in interface order
+ * @param address the IP configuration of the first interface, in the guest agent's format; null if the guest keeps
+ *     its IP addresses
  */
 record GuestNetwork(List<String> macs, String address) {
     private static final int MAC_DIGITS = 12;
 
-    /** One without networks that others could be on, too. */
+    /** For a guest that shares no network with other VMs. */
     static final GuestNetwork NONE = new GuestNetwork(List.of(), null);
 
     GuestNetwork {

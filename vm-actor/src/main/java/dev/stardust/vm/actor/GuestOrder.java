@@ -7,16 +7,16 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What somebody wants in a guest.
+ * A request to run a command in a guest, or to attach to the VM's main command.
  *
- * @param command the program and its arguments; empty to look on at the command that the VM is there for
- * @param variables its environment
- * @param folder where it starts, or null
- * @param user who it runs as, or null for root
- * @param columns of its terminal, 0 for pipes
- * @param rows as columns
- * @param input whether something will be written to it
- * @param expected whether the VM is about to be started and may not be here yet
+ * @param command the program and its arguments; empty to attach to the main command
+ * @param variables the environment variables
+ * @param folder the working directory, or null
+ * @param user the user to run as, or null for root
+ * @param columns the terminal's width, or 0 to use pipes
+ * @param rows the terminal's height, or 0 to use pipes
+ * @param input whether the client will write to standard input
+ * @param expected whether the VM is about to be started and may not be on the host yet
  */
 public record GuestOrder(
         List<String> command,
@@ -32,8 +32,8 @@ public record GuestOrder(
         variables = Map.copyOf(variables);
     }
 
-    /** The same with the variables of the VM's own command, where it has no other values. */
-    GuestOrder within(Workload workload) {
+    /** Returns this request with the main command's environment variables as defaults. */
+    GuestOrder withEnvironmentOf(Workload workload) {
         if (workload == null) {
             return this;
         }
@@ -42,7 +42,7 @@ public record GuestOrder(
         return new GuestOrder(command, all, folder, user, columns, rows, input, expected);
     }
 
-    boolean ofWorkload() {
+    boolean attachesToMainCommand() {
         return command.isEmpty();
     }
 

@@ -3,16 +3,17 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.ClusterMessage;
 
 /**
- * What somebody with a command in a guest gets.
+ * The response to a client that runs a command in a guest: a piece of output, or the command's status.
  *
- * @param data what it wrote, at most 64 KiB
- * @param errors whether to its error output
- * @param taken bytes of the input that were taken; the rest is to be sent again
- * @param started whether it was started
- * @param ended whether it is over; nothing more comes then
- * @param code what it returned, 128 and the signal if one ended it; 127, 126 or 125 if it could not be started, as shells tell it
- * @param error why it could not be started, or what broke; empty when all is well
- * @param more whether the next part is there already, and of the same output; older hosts do not say
+ * @param data the command's output, at most 64 KiB
+ * @param errors whether {@code data} is from standard error
+ * @param taken how many input bytes were accepted; the client must send the rest again
+ * @param started whether the command has started
+ * @param ended whether the command has exited; no further parts follow
+ * @param code the exit code, or 128 plus the signal that killed the command; 125, 126 or 127 as in a shell if it
+ *     could not be started
+ * @param error the reason for a failure; empty on success
+ * @param more whether more output of the same stream is already waiting; always false from an older node
  */
 public record GuestPart(
         byte[] data, boolean errors, int taken, boolean started, boolean ended, int code, String error, boolean more)
@@ -39,7 +40,7 @@ public record GuestPart(
         return new GuestPart(NOTHING, false, 0, false, true, code, error, false);
     }
 
-    /** The same with other bytes. */
+    /** Returns this part with different data. */
     public GuestPart with(byte[] other) {
         return new GuestPart(other, errors, taken, started, ended, code, error, more);
     }

@@ -3,10 +3,13 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** What users do in and with the guest of a VM: {@link GuestDesk} answers it. */
+/**
+ * A client request for a VM's guest: logs, console, commands, file copies or device metrics. It is sent to the {@link
+ * HostActor} of the VM's host.
+ */
 public sealed interface GuestRequest extends HostActor.Command, ClusterMessage {
     /**
-     * A part of a VM's serial output.
+     * Reads a part of a VM's serial log.
      *
      * @param sinceMs if not null, asks only for the offset of the first output since that time
      */
@@ -18,11 +21,11 @@ public sealed interface GuestRequest extends HostActor.Command, ClusterMessage {
     }
 
     /**
-     * Type at a VM's console, and see what it printed meanwhile.
+     * Sends input to a VM's console and fetches its pending output.
      *
-     * @param serial whether at the serial port even where there is a virtio console
-     * @param columns the terminal's size if it has changed, else 0
-     * @param rows as columns
+     * @param serial whether to use the serial port even if the VM has a virtio console
+     * @param columns the terminal's new width, or 0 if its size is unchanged
+     * @param rows the terminal's new height, or 0 if its size is unchanged
      */
     record AtConsole(
             String vm,
@@ -34,30 +37,30 @@ public sealed interface GuestRequest extends HostActor.Command, ClusterMessage {
             ActorRef<ConsolePart> replyTo)
             implements GuestRequest {}
 
-    /** Begin a command in a VM's guest, or look on at the one that it is there for. */
+    /** Starts a command in a VM's guest, or attaches to the VM's main command. */
     record BeginInGuest(String vm, String session, GuestOrder order, ActorRef<GuestPart> replyTo)
             implements GuestRequest {}
 
     /**
-     * Do something to that command, or see what it wrote.
+     * Sends input to the command of a session, or fetches its output.
      *
-     * @param input what to do, or null to see
+     * @param input the input, or null to fetch output
      * @param signalledBy the client that sends a signal to the VM's main command; otherwise null
      */
     record AtGuest(String vm, String session, GuestInput input, String signalledBy, ActorRef<GuestPart> replyTo)
             implements GuestRequest {
-        /** A request that is no signal to the main command. */
+        /** Creates a request that does not signal the main command. */
         public AtGuest(String vm, String session, GuestInput input, ActorRef<GuestPart> replyTo) {
             this(vm, session, input, null, replyTo);
         }
     }
 
-    /** Begin to copy a file to or from a VM's guest. */
+    /** Starts to copy a file to or from a VM's guest. */
     record BeginCopy(String vm, String copy, CopyOrder order, ActorRef<CopyPart> replyTo) implements GuestRequest {}
 
-    /** Go on with that. */
+    /** Performs the next step of a file copy. */
     record AtCopy(String vm, String copy, CopyStep step, ActorRef<CopyPart> replyTo) implements GuestRequest {}
 
-    /** What do the devices of a running VM do? */
+    /** Requests the status and metrics of a running VM's devices. */
     record LookAtDevices(String vm, ActorRef<DeviceReports> replyTo) implements GuestRequest {}
 }

@@ -19,10 +19,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Somebody with a command in a guest. What the command wrote is kept until it is fetched, and only then may it write more. Thread safe.
+ * One client's exec or attach session in a guest. Output is buffered until the client fetches it, and the command may
+ * write more only after that. Thread-safe.
  */
 final class GuestSession implements OutputListener {
-    /** Fits an Artery frame with room to spare. */
+    /** Small enough for one cluster message (an Artery frame). */
     static final int MAX_PART_BYTES = 64 << 10;
 
     private static final int MAX_PENDING_BYTES = 1 << 20;
@@ -39,8 +40,8 @@ final class GuestSession implements OutputListener {
     private CompletableFuture<GuestPart> waiting;
     private GuestPart end;
     private int pendingBytes;
-    private CompletableFuture<Void> room = CompletableFuture.completedFuture(null);
-    private final CompletableFuture<Void> over = new CompletableFuture<>();
+    private CompletableFuture<Void> inputSpace = CompletableFuture.completedFuture(null);
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
     private record Piece(byte[] bytes, boolean errors) {}
 
@@ -49,17 +50,18 @@ final class GuestSession implements OutputListener {
     }
 
     boolean isOfWorkload() {
-        return order.ofWorkload();
+        return order.attachesToMainCommand();
     }
 
-    /** Completes when its end was fetched, or it was left. */
-    CompletionStage<Void> over() {
-        return over;
+    /** Completes when the client has fetched the exit status or closed the session. */
+    CompletionStage<Void> closed() {
+        return closed;
     }
 
-    /** Begins as soon as there is an agent. */
+    /** Starts the command, or attaches to it, as soon as the agent is available. */
     void begin(CompletionStage<GuestAgent> ready) {
-        ready.thenCompose(agent -> order.ofWorkload() ? agent.attach(this) : agent.start(order.toCommand(), this))
+        ready.thenCompose(agent ->
+                        order.attachesToMainCommand() ? agent.attach(this) : agent.start(order.toCommand(), this))
                 .thenCompose(this::started)
                 .whenComplete(
                         (status, failure) -> end(failure == null ? GuestPart.ended(status.code()) : failed(failure)));
@@ -67,16 +69,16 @@ final class GuestSession implements OutputListener {
 
     private CompletionStage<ExitStatus> started(Execution begun) {
         synchronized (this) {
-            if (over.isDone()) {
+            if (closed.isDone()) {
                 begun.kill();
-                return CompletableFuture.failedFuture(new IOException("it was left"));
+                return CompletableFuture.failedFuture(new IOException("the session was closed"));
             }
             execution = begun;
             begun.consumed(fetchedEarly);
             early.forEach(action -> action.accept(begun));
             early.clear();
             if (pieces.isEmpty()) {
-                // Whoever waits may want to know.
+                // Report to a waiting client that the command has started.
                 answer(GuestPart.nothing(true));
             }
         }
@@ -85,13 +87,13 @@ final class GuestSession implements OutputListener {
 
     private static GuestPart failed(Throwable failure) {
         Throwable cause = Causes.of(failure);
-        int code = GuestCare.NOT_STARTED_CODE;
+        int code = AgentSupervisor.NOT_STARTED_CODE;
         if (cause instanceof CommandException e) {
             code = e.code();
         } else if (cause instanceof AgentException e) {
             code = switch (e.errno()) {
-                case AgentException.NOT_FOUND -> GuestCare.NOT_FOUND_CODE;
-                case AgentException.NOT_ALLOWED -> GuestCare.NOT_EXECUTABLE_CODE;
+                case AgentException.NOT_FOUND -> AgentSupervisor.NOT_FOUND_CODE;
+                case AgentException.NOT_ALLOWED -> AgentSupervisor.NOT_EXECUTABLE_CODE;
                 default -> code;
             };
         }
@@ -101,7 +103,7 @@ final class GuestSession implements OutputListener {
     private synchronized void end(GuestPart how) {
         end = how;
         pendingBytes = 0;
-        room.complete(null);
+        inputSpace.complete(null);
         answer(null);
     }
 
@@ -122,7 +124,7 @@ final class GuestSession implements OutputListener {
         }
     }
 
-    /** Answers who waits, with that or with what there is now. */
+    /** Completes a pending fetch with {@code part}, or with the next buffered part if that is null. */
     private void answer(GuestPart part) {
         if (waiting != null) {
             CompletableFuture<GuestPart> asked = waiting;
@@ -131,7 +133,7 @@ final class GuestSession implements OutputListener {
         }
     }
 
-    /** What the command wrote, or its end; nothing after a while in which nothing happened. */
+    /** Returns the command's output or exit status, or an empty part if nothing happens within a second. */
     synchronized CompletionStage<GuestPart> fetch() {
         answer(GuestPart.nothing(execution != null));
         if (!pieces.isEmpty() || end != null) {
@@ -152,7 +154,7 @@ final class GuestSession implements OutputListener {
 
     private GuestPart next() {
         if (pieces.isEmpty()) {
-            over.complete(null);
+            closed.complete(null);
             return end;
         }
         boolean errors = pieces.peek().errors();
@@ -174,26 +176,30 @@ final class GuestSession implements OutputListener {
         return GuestPart.output(out.toByteArray(), errors, more);
     }
 
-    /** Does that; tells how much of the input was taken, and waits a little when the command takes no more. */
+    /**
+     * Applies the input and reports how many bytes were accepted. If the input buffer is full, the response waits up to
+     * a second.
+     */
     synchronized CompletionStage<GuestPart> put(GuestInput input) {
         if (input.columns() > 0 && input.rows() > 0) {
-            later(running -> running.resize(new GuestCommand.TerminalSize(input.columns(), input.rows())));
+            whenStarted(running -> running.resize(new GuestCommand.TerminalSize(input.columns(), input.rows())));
         }
         if (input.signal() > 0) {
-            later(running -> running.signal(input.signal()));
+            whenStarted(running -> running.signal(input.signal()));
         }
         int taken = pendingBytes < MAX_PENDING_BYTES ? input.bytes().length : 0;
         if (taken > 0) {
             pendingBytes += taken;
-            later(running -> running.write(input.bytes()).thenRun(() -> wrote(taken)));
+            whenStarted(running -> running.write(input.bytes()).thenRun(() -> wrote(taken)));
         }
         if (input.end() && taken == input.bytes().length) {
-            later(Execution::endInput);
+            whenStarted(Execution::endInput);
         }
-        if (pendingBytes >= MAX_PENDING_BYTES && room.isDone()) {
-            room = new CompletableFuture<>();
+        if (pendingBytes >= MAX_PENDING_BYTES && inputSpace.isDone()) {
+            inputSpace = new CompletableFuture<>();
         }
-        return room.copy()
+        return inputSpace
+                .copy()
                 .completeOnTimeout(null, LONGEST_WAIT_MS, TimeUnit.MILLISECONDS)
                 .thenApply(done -> GuestPart.taken(taken));
     }
@@ -201,12 +207,12 @@ final class GuestSession implements OutputListener {
     private synchronized void wrote(int bytes) {
         pendingBytes = Math.max(0, pendingBytes - bytes);
         if (pendingBytes < MAX_PENDING_BYTES) {
-            room.complete(null);
+            inputSpace.complete(null);
         }
     }
 
-    private void later(Consumer<Execution> action) {
-        if (end != null || over.isDone()) {
+    private void whenStarted(Consumer<Execution> action) {
+        if (end != null || closed.isDone()) {
             return;
         }
         if (execution != null) {
@@ -216,13 +222,13 @@ final class GuestSession implements OutputListener {
         }
     }
 
-    /** Is done with it. */
-    void leave() {
+    /** Closes the session. */
+    void close() {
         Execution running;
         synchronized (this) {
-            over.complete(null);
+            closed.complete(null);
             running = execution;
-            answer(GuestPart.failed(GuestCare.NOT_STARTED_CODE, "it was left"));
+            answer(GuestPart.failed(AgentSupervisor.NOT_STARTED_CODE, "the session was closed"));
         }
         if (running != null) {
             running.kill();

@@ -11,8 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * People with commands in the guests of this host. A session ends with its command, and when nobody asked for it in a minute: the command
- * is killed then, unless it is the one that the VM is there for. Thread safe; no call waits.
+ * Manages the exec and attach sessions in the guests of this host. A session closes when its command exits, or after a
+ * minute without requests. An idle session's command is killed, unless it is the VM's main command. Thread-safe; no
+ * method blocks.
  */
 final class GuestSessions {
     private static final int MAX_SESSIONS = 256;
@@ -38,48 +39,49 @@ final class GuestSessions {
     GuestSessions(GuestAgents agents, ScheduledExecutorService loop, LongSupplier clockMs) {
         this.agents = agents;
         this.clockMs = clockMs;
-        sweeping = loop.scheduleWithFixedDelay(this::endIdle, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
+        sweeping = loop.scheduleWithFixedDelay(this::closeIdle, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
     }
 
     /**
-     * Begins one.
+     * Opens a session.
      *
-     * @param id any text that no other session has
-     * @param waitMs how long the guest's agent may take to be there
+     * @param id a unique session id
+     * @param waitMs how long to wait for the guest agent
      */
     GuestPart begin(String vm, String id, GuestOrder order, long waitMs) {
         GuestSession session = new GuestSession(order);
         synchronized (this) {
             if (sessions.containsKey(id) || sessions.size() == MAX_SESSIONS) {
                 return GuestPart.failed(
-                        GuestCare.NOT_STARTED_CODE,
+                        AgentSupervisor.NOT_STARTED_CODE,
                         sessions.containsKey(id)
-                                ? "the session " + id + " is there already"
-                                : MAX_SESSIONS + " commands were begun on this host: end some");
+                                ? "session " + id + " already exists"
+                                : "the host has reached its limit of " + MAX_SESSIONS
+                                        + " concurrent commands in guests. Stop some of them and try again");
             }
             Entry entry = new Entry(vm, session);
             entry.usedMs = clockMs.getAsLong();
             sessions.put(id, entry);
         }
-        session.over().thenRun(() -> forget(id));
-        session.begin(agents.agent(vm, order.ofWorkload(), waitMs));
+        session.closed().thenRun(() -> forget(id));
+        session.begin(agents.agent(vm, order.attachesToMainCommand(), waitMs));
         return GuestPart.nothing(false);
     }
 
-    /** Does something to its command. */
+    /** Sends input to a session's command. */
     CompletionStage<GuestPart> put(String vm, String id, GuestInput input) {
         GuestSession session = used(vm, id);
         if (session == null) {
             return unknown(id);
         }
         if (input.leave()) {
-            session.leave();
+            session.close();
             return CompletableFuture.completedFuture(GuestPart.taken(0));
         }
         return session.put(input);
     }
 
-    /** What its command wrote; waits for a second if it wrote nothing. */
+    /** Fetches the output of a session's command. Waits up to a second if there is none. */
     CompletionStage<GuestPart> fetch(String vm, String id) {
         GuestSession session = used(vm, id);
         return session == null ? unknown(id) : session.fetch();
@@ -87,15 +89,15 @@ final class GuestSessions {
 
     private static CompletionStage<GuestPart> unknown(String id) {
         return CompletableFuture.completedFuture(GuestPart.failed(
-                GuestCare.NOT_STARTED_CODE,
-                "there is no session " + id + " here: it ended, or the VM moved to another host"));
+                AgentSupervisor.NOT_STARTED_CODE,
+                "no session " + id + " on this host: it was closed, or the VM has migrated to another host"));
     }
 
-    /** Completes when all who look on at the command that a VM is there for saw its end, or are gone. */
-    synchronized CompletionStage<Void> seenOff(String vm) {
+    /** Completes when every client attached to the VM's main command has received its exit status or disconnected. */
+    synchronized CompletionStage<Void> exitDelivered(String vm) {
         return CompletableFuture.allOf(sessions.values().stream()
                 .filter(entry -> entry.vm.equals(vm) && entry.session.isOfWorkload())
-                .map(entry -> entry.session.over().toCompletableFuture())
+                .map(entry -> entry.session.closed().toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }
 
@@ -112,8 +114,8 @@ final class GuestSessions {
         sessions.remove(id);
     }
 
-    private void endIdle() {
-        idle().forEach(GuestSession::leave);
+    private void closeIdle() {
+        idle().forEach(GuestSession::close);
     }
 
     private synchronized List<GuestSession> idle() {
@@ -124,13 +126,13 @@ final class GuestSessions {
                 .toList();
     }
 
-    /** Ends all. */
+    /** Closes all sessions. */
     void close() {
         sweeping.cancel(false);
         List<GuestSession> all;
         synchronized (this) {
             all = sessions.values().stream().map(entry -> entry.session).toList();
         }
-        all.forEach(GuestSession::leave);
+        all.forEach(GuestSession::close);
     }
 }

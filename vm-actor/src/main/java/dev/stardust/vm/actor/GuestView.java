@@ -1,12 +1,12 @@
 package dev.stardust.vm.actor;
 
 /**
- * What a VM's host knows of its guest.
+ * The readiness and health of a VM's guest, as its host sees them.
  *
- * @param ready whether the agent in it answers
- * @param health what its health check tells, as {@link GuestCare} has the words; empty for a VM without one
+ * @param ready whether the guest agent responds
+ * @param health "starting", "healthy" or "unhealthy"; empty for a VM without a health check
  */
 public record GuestView(boolean ready, String health) {
-    /** Nothing is known. */
+    /** The status of a guest about which nothing is known. */
     public static final GuestView NONE = new GuestView(false, "");
 }

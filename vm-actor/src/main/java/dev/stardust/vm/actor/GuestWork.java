@@ -8,7 +8,10 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** All that a host does within its guests, by the agents in them: one thread for decisions, others for what may wait. */
+/**
+ * Guest services: owns a host's guest agent connections, exec sessions and file copies, and the threads that they run
+ * on. One thread makes all decisions, and a pool does the blocking I/O.
+ */
 public final class GuestWork implements AutoCloseable {
     private final ScheduledThreadPoolExecutor loop;
     private final ExecutorService threads;
@@ -17,10 +20,10 @@ public final class GuestWork implements AutoCloseable {
     private final GuestCopies copies;
 
     /**
-     * None yet.
+     * Creates the services.
      *
-     * @param data the node's data folder
-     * @param boots keeps what guests are when their agents first answer
+     * @param data the node's data directory
+     * @param boots saves a cached boot when a guest's agent first responds
      */
     public GuestWork(Path data, SavedBoots boots) {
         this(data, boots, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));

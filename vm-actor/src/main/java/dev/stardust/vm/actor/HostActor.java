@@ -27,57 +27,61 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
-/** The VMs of one host: a {@link VmActor} each. Known to other hosts as {@code /user/host}. */
+/**
+ * The actor that manages all VMs of one host, with a child {@link VmActor} for each. Other nodes reach it at {@code
+ * /user/host}.
+ */
 public final class HostActor extends AbstractBehavior<HostActor.Command> {
-    /** The name under which a node spawns it. */
+    /** The actor's name on every node. */
     public static final String NAME = "host";
 
     private static final long BYTES_PER_MIB = 1 << 20;
 
-    /** So many VMs fit a message, whatever is said of them. */
-    private static final int MOST_DESCRIBED = 100;
+    /** The views of this many VMs always fit in one message. */
+    private static final int VMS_PER_PAGE = 100;
 
-    /** What it can be told. */
+    /** A message to the host actor. */
     public interface Command {}
 
-    /** Start a VM that the registry has placed here. */
+    /** Starts a new VM that the cluster state places on this host. */
     public record StartVm(String vm, ResolvedSpec spec, long epoch, ActorRef<VmReply> replyTo)
             implements Command, ClusterMessage {}
 
     /**
-     * Let a VM that is here run as this says: nothing is done to one that does, one at rest is started, one that is made
-     * of something else is ended in good order and started anew. It keeps its disks and addresses.
+     * Makes an existing VM run with this spec. A VM that already does is left alone, and a stopped VM is started. A VM
+     * with a different spec is shut down gracefully and restarted. The VM keeps its disks and addresses.
      *
-     * @param freshDisks whether what it wrote to its disks is to be lost
-     * @param anew whether it is restarted in any case
+     * @param freshDisks whether to discard everything that the VM wrote to its disks
+     * @param anew whether to restart the VM even if its spec is unchanged
      */
     public record RunAs(String vm, ResolvedSpec spec, boolean freshDisks, boolean anew, ActorRef<VmReply> replyTo)
             implements Command, ClusterMessage {
-        /** One that restarts no VM that is as it says. */
+        /** Creates a request that does not restart a VM whose spec is unchanged. */
         public RunAs(String vm, ResolvedSpec spec, boolean freshDisks, ActorRef<VmReply> replyTo) {
             this(vm, spec, freshDisks, false, replyTo);
         }
     }
 
-    /** What a user can do to a VM that is here. */
+    /** The lifecycle actions on a VM of this host. */
     public enum Verb {
-        /** Ends it at once. */
+        /** Stops the VM immediately. */
         STOP,
-        /** Ends it; a guest with an agent has time to write all to its disks. */
+        /** Stops the VM gracefully: a guest with an agent gets time to flush its disks. */
         END,
         START,
         REMOVE,
-        /** Asks the guest to shut down by itself. */
+        /** Presses the virtual power button, which asks the guest to shut down. */
         POWER_BUTTON,
-        /** Asks the agent in the guest to shut it down. */
+        /** Asks the guest agent to shut the guest down. */
         SHUT_DOWN
     }
 
     /**
-     * Do that.
+     * Applies a lifecycle action to a VM.
      *
-     * @param patienceS how long the guest's command may take to end, or null for what its VM says; null of an older version
-     * @param cause who or what stops the VM, for the verbs that do; an older version sends none
+     * @param patienceS grace period for the main command in seconds; null for the VM's own setting, and from an
+     *     older node
+     * @param cause who or what stops the VM, for the actions that stop it; an older node sends none
      */
     public record Act(String vm, Verb verb, Integer patienceS, StopCause cause, ActorRef<VmReply> replyTo)
             implements Command, ClusterMessage {
@@ -85,32 +89,32 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             cause = cause == null ? StopCause.UNNAMED : cause;
         }
 
-        /** Without a cause. */
+        /** Creates a request without a stop cause. */
         public Act(String vm, Verb verb, Integer patienceS, ActorRef<VmReply> replyTo) {
             this(vm, verb, patienceS, null, replyTo);
         }
 
-        /** With no patience in particular. */
+        /** Creates a request that uses the VM's own grace period. */
         public Act(String vm, Verb verb, ActorRef<VmReply> replyTo) {
             this(vm, verb, null, replyTo);
         }
     }
 
-    /** Delete a named volume of this host, which no VM here may have. */
+    /** Deletes a named volume of this host. Fails if a VM of the host has the volume, even a stopped one. */
     public record DeleteVolume(String volume, ActorRef<VmReply> replyTo) implements Command, ClusterMessage {}
 
     /**
-     * What is here?
+     * Lists the host's VMs.
      *
-     * @param vm name of the only VM of interest; none for all, a part at a time
-     * @param after name of the last VM of the part before; null of an older version
+     * @param vm the only VM to report; null or empty for all VMs, one page at a time
+     * @param after the name of the last VM of the previous page; null from an older node
      */
     public record Describe(String vm, String after, ActorRef<HostReport> replyTo) implements Command, ClusterMessage {}
 
     /**
-     * VMs of a host, by their names.
+     * One page of a host's VMs, sorted by name.
      *
-     * @param more whether others come after them
+     * @param more whether another page follows
      */
     public record HostReport(String host, List<VmView> vms, boolean more) implements ClusterMessage {
         public HostReport {
@@ -119,11 +123,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     /**
-     * Keep a VM as it is at one moment: memory, devices and disks, or the disks alone of one at rest.
+     * Snapshots a VM: its memory, device state and disks, or only the disks if the VM is stopped.
      *
-     * @param base what it is to be called
-     * @param when the line that its guest prints first; empty for at once
-     * @param how null of an older version
+     * @param base the name of the snapshot or base
+     * @param when the line that the guest must print first; empty to snapshot immediately
+     * @param how the snapshot options; null from an older node
      */
     public record SaveBase(String vm, String base, String when, Keeping how, ActorRef<BaseSaver.Saved> replyTo)
             implements Command, ClusterMessage {
@@ -132,47 +136,52 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         }
     }
 
-    /** Ask a running VM's guest to give so much memory up in all. */
+    /** Asks a running guest to give up a total of {@code targetMib} of memory through its balloon device. */
     public record SetBalloon(String vm, long targetMib, ActorRef<VmReply> replyTo) implements Command, ClusterMessage {}
 
-    /** From here on only this node itself. What it found when it was started. */
+    /**
+     * Adopts or discards the VMs that the node found at startup. This and the following messages never leave the node.
+     */
     public record TakeUp(List<Inventory.Step> steps) implements Command {}
 
-    /** A migration's step: an event of the VM's life. {@code record} replaces the VM's before, when not null. */
+    /**
+     * Applies a lifecycle event on behalf of a migration. If {@code record} is not null, it first replaces the VM's
+     * record.
+     */
     public record Step(String vm, VmEvent event, VmRecord record, Consumer<VmReply> reply) implements Command {}
 
-    /** A migration brings a VM in. */
+    /** Registers the VM of an incoming migration. */
     public record TakeIn(VmRecord record, RemoteMachine machine, Runnable done) implements Command {}
 
-    /** What does this host keep of a VM? */
+    /** Looks up this host's record of a VM. */
     public record Lookup(String vm, Consumer<Optional<VmRecord>> answer) implements Command {}
 
-    /** A worker told of a machine, or of its end. */
+    /** A worker has reported a machine's status or exit. */
     public record MachineTold(MachineInfo machine) implements Command {}
 
-    /** A worker told of a guest that broke a device's rules. */
+    /** A worker has reported that a guest violated a device's protocol. */
     public record DeviceFaulted(DeviceFault fault) implements Command {}
 
     record VmChanged(VmView view, VmRecord record) implements Command {}
 
-    /** The rules of a VM have it started. */
-    record Revive(String vm) implements Command {}
+    /** A VM's restart policy requests a start. */
+    record AutoRestart(String vm) implements Command {}
 
     private record VmEnded(String vm) implements Command {}
 
     private record Ready(Throwable failure) implements Command {}
 
-    record Kept(ActorRef<VmCommand> actor, VmView view, VmRecord record) {}
+    record HostedVm(ActorRef<VmCommand> actor, VmView view, VmRecord record) {}
 
     private final String hostId;
     private final VmHost host;
     private final GuestWork guests;
-    private final BaseSaver bases;
+    private final BaseSaver snapshots;
     private final Function<String, Optional<RemoteMachine>> machines;
-    private final NavigableMap<String, Kept> vms = new TreeMap<>();
-    private final GuestDesk guestDesk;
-    private final VolumeDesk volumes;
-    private final HostGuests hostGuests;
+    private final NavigableMap<String, HostedVm> vms = new TreeMap<>();
+    private final GuestRequestHandler guestRequests;
+    private final VolumeLocks volumes;
+    private final GuestTracker guestTracker;
     private boolean ready;
 
     private HostActor(
@@ -188,18 +197,18 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.hostId = hostId;
         this.host = host;
         this.guests = guests;
-        this.bases = bases;
+        this.snapshots = bases;
         this.machines = machines;
-        volumes = new VolumeDesk(host, bases, vms);
-        guestDesk = new GuestDesk(hostId, host, vms, this::running, logs, consoles, guests);
-        hostGuests =
-                new HostGuests(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
+        volumes = new VolumeLocks(host, bases, vms);
+        guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
+        guestTracker =
+                new GuestTracker(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
     }
 
     /**
-     * A host without VMs, which answers once it was told what to {@link TakeUp}.
+     * Creates the actor, without VMs. It starts none until it has received {@link TakeUp}.
      *
-     * @param machines finds a machine in the workers
+     * @param machines finds a VM's machine in the worker processes
      */
     public static Behavior<Command> create(
             String hostId,
@@ -223,7 +232,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(VolumeOrder.class, this::onVolumeOrder)
                 .onMessage(Describe.class, this::onDescribe)
                 .onMessage(GuestRequest.class, this::onGuestRequest)
-                .onMessage(HostGuests.News.class, m -> at(() -> hostGuests.hear(m)))
+                .onMessage(GuestTracker.Event.class, m -> handled(() -> guestTracker.handle(m)))
                 .onMessage(SaveBase.class, this::onSaveBase)
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
@@ -234,24 +243,25 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(MachineTold.class, this::onMachineTold)
                 .onMessage(VmChanged.class, this::onVmChanged)
                 .onMessage(VmEnded.class, this::onVmEnded)
-                .onMessage(Revive.class, this::onRevive)
+                .onMessage(AutoRestart.class, this::onAutoRestart)
                 .onMessage(Ready.class, this::onReady)
                 .build();
     }
 
-    private Behavior<Command> at(Runnable work) {
+    private Behavior<Command> handled(Runnable work) {
         work.run();
         return this;
     }
 
     private Behavior<Command> onGuestRequest(GuestRequest m) {
-        hostGuests.noteSignal(m);
-        return at(() -> guestDesk.answer(m));
+        guestTracker.noteSignal(m);
+        return handled(() -> guestRequests.handle(m));
     }
 
     private Behavior<Command> onStartVm(StartVm m) {
         if (vms.containsKey(m.vm())) {
-            m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, "VM " + m.vm() + " is on this host already"));
+            m.replyTo()
+                    .tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, "VM " + m.vm() + " already exists on this host"));
         } else if (canStart(m.vm(), m.spec(), m.replyTo())) {
             VmRecord record = VmRecord.of(m.vm(), m.spec(), m.epoch(), VmState.STARTING, "");
             spawn(record, VmActor.start(host, getContext().getSelf(), record, m.replyTo()::tell));
@@ -269,14 +279,14 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> start(Act m) {
-        Kept kept = vms.get(m.vm());
+        HostedVm kept = vms.get(m.vm());
         return kept == null || canStart(m.vm(), kept.record().spec(), m.replyTo())
                 ? apply(m, new VmEvent.StartRequested())
                 : this;
     }
 
-    private Behavior<Command> onRevive(Revive m) {
-        Kept kept = vms.get(m.vm());
+    private Behavior<Command> onAutoRestart(AutoRestart m) {
+        HostedVm kept = vms.get(m.vm());
         return kept != null
                         && canStart(
                                 m.vm(),
@@ -286,13 +296,13 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 : this;
     }
 
-    /** Answers why not, if not. */
+    /** Returns whether the VM can start now. If not, sends the reason to {@code replyTo}. */
     private boolean canStart(String vm, ResolvedSpec spec, ActorRef<VmReply> replyTo) {
         if (!ready) {
-            replyTo.tell(starting(vm));
+            replyTo.tell(stillStarting(vm));
             return false;
         }
-        String used = volumes.inTheWay(vm, spec.extras().volumes());
+        String used = volumes.conflict(vm, spec.extras().volumes());
         if (!used.isEmpty()) {
             replyTo.tell(VmReply.failed(vm, ErrorCode.CONFLICT, used));
             return false;
@@ -300,24 +310,24 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return true;
     }
 
-    private VmReply starting(String vm) {
-        return VmReply.failed(vm, ErrorCode.REFUSED, "host " + hostId + " is still starting: try again");
+    private VmReply stillStarting(String vm) {
+        return VmReply.failed(vm, ErrorCode.REFUSED, "host " + hostId + " is still starting. Try again shortly");
     }
 
     private Behavior<Command> onDeleteVolume(DeleteVolume m) {
         if (ready) {
             volumes.delete(m.volume(), m.replyTo()::tell);
         } else {
-            m.replyTo().tell(starting(""));
+            m.replyTo().tell(stillStarting(""));
         }
         return this;
     }
 
     private Behavior<Command> onVolumeOrder(VolumeOrder m) {
         if (ready) {
-            volumes.take(m);
+            volumes.perform(m);
         } else {
-            m.replyTo().tell(new VolumeOrder.Done(starting(""), null, null));
+            m.replyTo().tell(new VolumeOrder.Done(stillStarting(""), null, null));
         }
         return this;
     }
@@ -338,15 +348,16 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     /** The VM is marked as stopped first, since its guest may power off before the request returns. */
     private Behavior<Command> shutDown(Act m) {
-        Kept kept = vms.get(m.vm());
+        HostedVm kept = vms.get(m.vm());
         if (kept != null && kept.view().in(VmState.OUTGOING, VmState.INCOMING)) {
-            String message = "VM " + m.vm() + " has begun to migrate and was not shut down: try again";
+            String message =
+                    "cannot shut down VM " + m.vm() + ": it is migrating. Try again when the migration has finished";
             m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, message));
             return this;
         }
         boolean runs = running(m.vm()).isPresent();
         if (runs) {
-            kept.actor().tell(new VmCommand.StayDown(Objects.requireNonNullElse(m.patienceS(), 0), m.cause()));
+            kept.actor().tell(new VmCommand.ShutdownRequested(Objects.requireNonNullElse(m.patienceS(), 0), m.cause()));
         }
         Consumer<VmReply> reply = result -> {
             if (runs && !result.ok()) {
@@ -355,7 +366,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             m.replyTo().tell(result);
         };
         if (m.verb() == Verb.POWER_BUTTON) {
-            return askGuest(m.vm(), "cannot be asked to end", Machine::pressPowerButton, reply);
+            return askGuest(m.vm(), "press the power button of", Machine::pressPowerButton, reply);
         }
         return replyWhenDone(m.vm(), guests.agents().shutDown(m.vm(), m.patienceS()), reply);
     }
@@ -363,16 +374,17 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> onSetBalloon(SetBalloon m) {
         return askGuest(
                 m.vm(),
-                "cannot be asked for memory",
+                "resize the memory balloon of",
                 machine -> machine.tell("balloon", m.targetMib() * BYTES_PER_MIB),
                 m.replyTo()::tell);
     }
 
     private Behavior<Command> askGuest(
-            String vm, String otherwise, Function<RemoteMachine, CompletionStage<Void>> what, Consumer<VmReply> reply) {
+            String vm, String action, Function<RemoteMachine, CompletionStage<Void>> what, Consumer<VmReply> reply) {
         Optional<RemoteMachine> machine = running(vm);
         if (machine.isEmpty()) {
-            reply.accept(VmReply.failed(vm, ErrorCode.CONFLICT, "VM " + vm + " does not run: it " + otherwise));
+            reply.accept(
+                    VmReply.failed(vm, ErrorCode.CONFLICT, "cannot " + action + " VM " + vm + ": it is not running"));
             return this;
         }
         return replyWhenDone(vm, what.apply(machine.get()), reply);
@@ -395,37 +407,37 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
-    /** The machine of a VM that runs here. */
+    /** Returns the VM's machine if the VM is running on this host. */
     private Optional<RemoteMachine> running(String vm) {
-        Kept kept = vms.get(vm);
+        HostedVm kept = vms.get(vm);
         return kept == null || !kept.view().in(VmState.RUNNING) ? Optional.empty() : machines.apply(vm);
     }
 
     private Behavior<Command> onDescribe(Describe m) {
         boolean one = m.vm() != null && !m.vm().isEmpty();
-        NavigableMap<String, Kept> rest =
+        NavigableMap<String, HostedVm> rest =
                 one ? vms.subMap(m.vm(), true, m.vm(), true) : vms.tailMap(m.after() == null ? "" : m.after(), false);
         List<VmView> part = rest.values().stream()
-                .limit(MOST_DESCRIBED)
-                .map(kept -> hostGuests.with(kept.view()))
+                .limit(VMS_PER_PAGE)
+                .map(kept -> guestTracker.withGuestStatus(kept.view()))
                 .toList();
         m.replyTo().tell(new HostReport(hostId, part, rest.size() > part.size()));
         return this;
     }
 
-    /** Whether its guest runs on this host. */
-    static boolean isThere(VmView view) {
+    /** Returns whether the VM's guest is executing on this host. */
+    static boolean isExecutingHere(VmView view) {
         return view.in(VmState.RUNNING, VmState.OUTGOING, VmState.STOPPING);
     }
 
     private Behavior<Command> onSaveBase(SaveBase m) {
-        Kept kept = vms.get(m.vm());
+        HostedVm kept = vms.get(m.vm());
         Optional<RemoteMachine> machine = running(m.vm());
         boolean rests = kept != null && kept.view().in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
         if (machine.isEmpty() && !(rests && m.when().isEmpty())) {
             String is =
                     kept == null ? "is not on this host" : "is " + kept.view().state();
-            m.replyTo().tell(BaseSaver.Saved.failed("VM " + m.vm() + " " + is + ": it cannot be kept now"));
+            m.replyTo().tell(BaseSaver.Saved.failed("cannot take a snapshot of VM " + m.vm() + ": it " + is));
             return this;
         }
         try {
@@ -437,7 +449,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
             return this;
         }
-        String used = volumes.inTheWay(
+        String used = volumes.conflict(
                 m.vm(),
                 kept.record().spec().extras().volumes().stream()
                         .filter(volume -> !volume.readOnly())
@@ -447,11 +459,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             return this;
         }
         CompletionStage<BaseSaver.Saved> saved = machine.isEmpty()
-                ? bases.saveDisks(kept.record(), m.how())
-                : bases.save(
+                ? snapshots.saveDisks(kept.record(), m.how())
+                : snapshots.save(
                         kept.record(),
                         machine.get(),
-                        Moments.of(m, kept.record().spec(), guests.agents()),
+                        SnapshotHooks.of(m, kept.record().spec(), guests.agents()),
                         m.how());
         saved.whenComplete((done, failure) ->
                 m.replyTo().tell(failure == null ? done : BaseSaver.Saved.failed(Causes.text(failure))));
@@ -466,11 +478,15 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                         up.machine() ? machines.apply(up.record().name()).orElse(null) : null;
                 spawn(up.record(), VmActor.resume(host, getContext().getSelf(), up.record(), up.state(), machine));
             } else if (step instanceof Inventory.Step.Discard discard) {
-                getContext().getLog().info("VM {} has no right to be on this host: discarded", discard.vm());
+                getContext()
+                        .getLog()
+                        .info(
+                                "discarding the local copy of VM {}: the cluster state does not assign it to this host",
+                                discard.vm());
                 discarded.add(discard(discard.vm()).toCompletableFuture());
             }
         }
-        ready = discarded.isEmpty(); // A start may be the next message, when a host has just joined.
+        ready = discarded.isEmpty(); // On a host that has just joined, the very next message may be a start.
         getContext()
                 .pipeToSelf(
                         CompletableFuture.allOf(discarded.toArray(CompletableFuture[]::new)),
@@ -480,7 +496,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private Behavior<Command> onReady(Ready m) {
         if (m.failure() != null) {
-            getContext().getLog().warn("not all that has no right to be here could be discarded", m.failure());
+            getContext()
+                    .getLog()
+                    .warn("cannot discard all local copies of VMs that are not assigned to this host", m.failure());
         }
         ready = true;
         return this;
@@ -493,14 +511,17 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onStep(Step m) {
-        CompletableFuture<Void> goesOn = bases.goesOn(m.vm()).toCompletableFuture();
+        CompletableFuture<Void> goesOn = snapshots.goesOn(m.vm()).toCompletableFuture();
         if (m.event() instanceof VmEvent.OutgoingBegun && !goesOn.isDone()) {
-            getContext().pipeToSelf(goesOn, (done, failure) -> m); // Whoever keeps it wakes it again.
+            getContext()
+                    .pipeToSelf(
+                            goesOn,
+                            (done, failure) -> m); // The snapshot would resume the guest during the migration's pause.
             return this;
         }
-        Kept kept = vms.get(m.vm());
+        HostedVm kept = vms.get(m.vm());
         if (kept != null && m.record() != null) {
-            kept.actor().tell(new VmCommand.Reseat(m.record()));
+            kept.actor().tell(new VmCommand.ReplaceRecord(m.record()));
         }
         return forward(m.vm(), new VmCommand.Apply(m.event(), m.reply()), m.reply());
     }
@@ -514,43 +535,43 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onLookup(Lookup m) {
-        m.answer().accept(Optional.ofNullable(vms.get(m.vm())).map(Kept::record));
+        m.answer().accept(Optional.ofNullable(vms.get(m.vm())).map(HostedVm::record));
         return this;
     }
 
     private Behavior<Command> onMachineTold(MachineTold m) {
-        Kept kept = vms.get(m.machine().vm());
+        HostedVm kept = vms.get(m.machine().vm());
         if (kept != null && kept.record().epoch() <= m.machine().epoch()) {
             kept.actor()
-                    .tell(new VmCommand.MachineTold(
+                    .tell(new VmCommand.MachineReport(
                             m.machine().phase(), m.machine().reason()));
         }
         return this;
     }
 
     private Behavior<Command> onVmChanged(VmChanged m) {
-        Kept before = vms.get(m.view().name());
+        HostedVm before = vms.get(m.view().name());
         if (before == null || !before.view().state().equals(m.view().state())) {
             host.care().changed(m.view());
         }
-        vms.computeIfPresent(m.view().name(), (vm, kept) -> new Kept(kept.actor(), m.view(), m.record()));
-        hostGuests.follow(m.view(), m.record());
+        vms.computeIfPresent(m.view().name(), (vm, kept) -> new HostedVm(kept.actor(), m.view(), m.record()));
+        guestTracker.onStateChange(m.view(), m.record());
         return this;
     }
 
     private Behavior<Command> onVmEnded(VmEnded m) {
         vms.remove(m.vm());
-        hostGuests.forget(m.vm());
+        guestTracker.forget(m.vm());
         return this;
     }
 
     private Behavior<Command> forward(String vm, VmCommand command, Consumer<VmReply> reply) {
-        Kept kept = vms.get(vm);
+        HostedVm kept = vms.get(vm);
         if (kept == null) {
             reply.accept(
                     ready
                             ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId)
-                            : starting(vm));
+                            : stillStarting(vm));
         } else {
             kept.actor().tell(command);
         }
@@ -562,7 +583,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         getContext().watchWith(actor, new VmEnded(record.name()));
         vms.put(
                 record.name(),
-                new Kept(
+                new HostedVm(
                         actor,
                         new VmView(
                                 record.name(),

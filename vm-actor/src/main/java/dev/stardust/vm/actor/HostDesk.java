@@ -14,9 +14,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** What hosts anywhere in the cluster are told to do with their VMs, and what they say of them. */
+/**
+ * Host client: sends VM requests to the {@link HostActor} of any host in the cluster, and queries the state of its VMs.
+ */
 public final class HostDesk {
-    private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration DESCRIBE_TIMEOUT = Duration.ofSeconds(2);
 
     private final Hosts hosts;
 
@@ -24,30 +26,30 @@ public final class HostDesk {
         this.hosts = hosts;
     }
 
-    /** The actors behind it. */
+    /** Returns the underlying transport to the hosts' actors. */
     public Hosts hosts() {
         return hosts;
     }
 
-    /** Asks a host's {@link HostActor}. */
+    /** Sends a request to a host's {@link HostActor}. */
     public <R> CompletionStage<R> ask(
             String host, Duration timeout, String what, Function<ActorRef<R>, HostActor.Command> message) {
         return hosts.<HostActor.Command, R>ask(host, HostActor.NAME, timeout, what, message);
     }
 
-    /** Tells a host to do something to a VM. A host that does not answer is a failure like others. */
+    /** Sends a request about one VM. If the host does not respond, the result is a failed reply, not an exception. */
     public CompletionStage<VmReply> tell(
             String host, String vm, Duration timeout, Function<ActorRef<VmReply>, HostActor.Command> message) {
         return ask(host, timeout, "VM " + vm, message).exceptionally(failure -> failed(vm, failure));
     }
 
-    /** A failure as the host would tell it. */
+    /** Converts an exception to a failed reply. */
     public static VmReply failed(String vm, Throwable failure) {
         ErrorCode code = Causes.of(failure) instanceof ClusterException e ? e.code() : ErrorCode.INTERNAL;
         return VmReply.failed(vm, code, Causes.text(failure));
     }
 
-    /** What a host says of a VM; empty if that is nothing. */
+    /** Returns a host's view of a VM, or empty if the host does not have the VM or does not respond. */
     public CompletionStage<Optional<VmView>> look(String host, String vm) {
         return describe(host, vm, "")
                 .thenApply(report ->
@@ -55,21 +57,22 @@ public final class HostDesk {
                 .exceptionally(failure -> Optional.empty());
     }
 
-    /** What a host says of all its VMs, by their names; fails if it does not answer. */
+    /** Returns a host's views of all its VMs, by name. Fails if the host does not respond. */
     public CompletionStage<Map<String, VmView>> look(String host) {
-        return next(host, "", new TreeMap<>());
+        return describeFrom(host, "", new TreeMap<>());
     }
 
-    private CompletionStage<Map<String, VmView>> next(String host, String after, NavigableMap<String, VmView> known) {
+    private CompletionStage<Map<String, VmView>> describeFrom(
+            String host, String after, NavigableMap<String, VmView> known) {
         return describe(host, "", after).thenCompose(report -> {
             report.vms().forEach(view -> known.put(view.name(), view));
             return report.more()
-                    ? next(host, known.lastKey(), known)
+                    ? describeFrom(host, known.lastKey(), known)
                     : CompletableFuture.<Map<String, VmView>>completedFuture(known);
         });
     }
 
     private CompletionStage<HostActor.HostReport> describe(String host, String vm, String after) {
-        return ask(host, LOOK_TIMEOUT, "asking for its VMs", told -> new HostActor.Describe(vm, after, told));
+        return ask(host, DESCRIBE_TIMEOUT, "listing the host's VMs", told -> new HostActor.Describe(vm, after, told));
     }
 }

@@ -17,21 +17,21 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * The {@link HostActor} of a node that speaks {@link dev.stardust.cluster.protocol.WireVersion} 1 as one of today's. It knows no
- * {@link RunAs} and no {@link Verb#END}; the rest it is told as it comes.
+ * Adapts the {@link HostActor} of a node that speaks {@link dev.stardust.cluster.protocol.WireVersion} 1 to the current
+ * protocol. It emulates {@link RunAs} and {@link Verb#END}, which version 1 lacks, and forwards all other messages.
  */
 public final class HostToV1 {
-    private static final Duration ANSWERS_WITHIN = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private HostToV1() {}
 
-    /** Speaks to that host. */
+    /** Creates an adapter for that host. */
     public static Behavior<Command> create(ActorRef<Command> host) {
         return Behaviors.receive((context, message) -> {
             if (message instanceof RunAs m) {
                 run(context.getSystem(), host, m);
             } else if (message instanceof Act m && m.verb() == Verb.END) {
-                end(context.getSystem(), host, m);
+                stopGracefully(context.getSystem(), host, m);
             } else {
                 host.tell(message);
             }
@@ -39,13 +39,13 @@ public final class HostToV1 {
         });
     }
 
-    /** Plans change no VM of such a host, so it is what the spec says, and may only have to be started. */
+    /** The scheduler never changes the spec of a VM on such a host, so the VM at most needs to be started. */
     private static void run(ActorSystem<?> system, ActorRef<Command> host, RunAs m) {
         AskPattern.<Command, HostReport>ask(
-                        host, replyTo -> new Describe(m.vm(), "", replyTo), ANSWERS_WITHIN, system.scheduler())
+                        host, replyTo -> new Describe(m.vm(), "", replyTo), TIMEOUT, system.scheduler())
                 .whenComplete((report, failure) -> {
                     if (failure != null) {
-                        m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.TIMEOUT, "its host did not answer"));
+                        m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.TIMEOUT, "the VM's host did not respond"));
                         return;
                     }
                     Optional<VmView> vm = report.vms().stream()
@@ -63,12 +63,12 @@ public final class HostToV1 {
         return vm.in(VmState.RUNNING, VmState.STARTING, VmState.OUTGOING);
     }
 
-    /** A guest without an agent cannot be asked. */
-    private static void end(ActorSystem<?> system, ActorRef<Command> host, Act m) {
+    /** Asks the guest agent to shut down. A guest without an agent is stopped immediately. */
+    private static void stopGracefully(ActorSystem<?> system, ActorRef<Command> host, Act m) {
         CompletionStage<VmReply> asked = AskPattern.ask(
                 host,
                 (ActorRef<VmReply> replyTo) -> new Act(m.vm(), Verb.SHUT_DOWN, replyTo),
-                ANSWERS_WITHIN,
+                TIMEOUT,
                 system.scheduler());
         asked.whenComplete((reply, failure) -> {
             if (failure == null && reply.ok()) {

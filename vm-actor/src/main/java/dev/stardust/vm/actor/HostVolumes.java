@@ -29,16 +29,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The named volumes of a host: {@code volumes/NAME} has the extent map of an empty disk and, over it, a delta file with all
- * that was written. A volume is there whole or not at all. Blocks; thread safe.
+ * Stores the named volumes of a host. The directory {@code volumes/NAME} holds an extent map of the volume's initial
+ * content and a delta file with all writes since. Volumes are created, replaced and deleted atomically. Thread-safe;
+ * methods block.
  */
 final class HostVolumes {
-    /** Their folder in the node's data. */
     private static final String EXTENTS = "extents";
 
     private static final String DELTA = "delta";
 
-    /** Names that no volume has. */
+    /** Prefixes of temporary directories. No volume name starts with a dot. */
     private static final String NEW = ".new-";
 
     private static final String GONE = ".gone-";
@@ -46,10 +46,10 @@ final class HostVolumes {
 
     private static final long BYTES_PER_MIB = 1 << 20;
 
-    /** Stands for a disk that is zero everywhere. */
+    /** The manifest id of a disk that contains only zeros. */
     private static final ChunkId ZEROS = ChunkId.ZERO;
 
-    /** A machine that is over lets go of its disks a moment later. */
+    /** A stopped machine releases its disks after a short delay. */
     private static final long FREE_WITHIN_NS = TimeUnit.SECONDS.toNanos(10);
 
     private static final long FREE_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
@@ -60,10 +60,10 @@ final class HostVolumes {
     private final DiskArrivals arrivals;
 
     /**
-     * Those in a folder.
+     * Opens the volumes in a directory.
      *
-     * @param chunks where what volumes begin with is, if not with nothing
-     * @param arrivals brings that to this host
+     * @param chunks the cluster's chunk store, which has the initial content of volumes that do not start empty
+     * @param arrivals fetches that content to this host
      */
     HostVolumes(Path folder, ChunkStore store, RingTier chunks, DiskArrivals arrivals) {
         this.folder = folder;
@@ -73,46 +73,48 @@ final class HostVolumes {
     }
 
     /**
-     * A volume as a disk, made and formatted if it is not there, once no machine has it that would be in the way.
+     * Returns a volume as a disk for a VM. Creates and formats a missing volume, and waits until no other machine holds
+     * a conflicting lock.
      *
-     * @throws IOException with a text for the user, also if it is smaller than is asked for
+     * @throws IOException with a message for the user, also if the volume is smaller than requested
      */
     DiskFiles disk(VolumeMount volume) throws IOException {
         DiskLayers layers = free(volume);
         long sizeMib = ExtentMap.open(layers.extents(layers.ground())).sizeBytes() / BYTES_PER_MIB;
         if (volume.sizeMib() > sizeMib) {
-            throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, not " + volume.sizeMib()
-                    + ": enlarge it by 'stardust volume resize'");
+            throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, but the VM requests "
+                    + volume.sizeMib() + " MiB. Enlarge it with 'stardust volume resize'");
         }
         DiskFiles files = DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
         return volume.replicated() == null ? files : files.withCopies();
     }
 
-    /** Where a volume is, or would be. */
+    /** Returns the volume's directory, which may not exist. */
     Path folder(String volume) {
         return folder.resolve(volume);
     }
 
-    /** Keeps machines that would be in the way from a volume, made if it is not there, until what is given is closed. */
-    NativeFile hold(VolumeMount volume) throws IOException {
+    /** Locks a volume against conflicting machines until the returned file is closed. Creates a missing volume. */
+    NativeFile lock(VolumeMount volume) throws IOException {
         NativeFile delta = NativeFile.openRead(free(volume).delta());
         if (volume.readOnly() ? delta.tryLockShared() : delta.tryLock()) {
             return delta;
         }
         delta.close();
-        throw new IOException("volume " + volume.name() + " was taken by a VM meanwhile: try again");
+        throw new IOException("a VM has just started to use volume " + volume.name() + ". Try again");
     }
 
     private DiskLayers free(VolumeMount volume) throws IOException {
-        awaitFree(volume, made(volume).resolve(DELTA));
+        awaitFree(volume, createIfMissing(volume).resolve(DELTA));
         return layers(volume.name());
     }
 
     /**
-     * Lets a volume begin anew with its content, and zeros behind that up to its size. After a crash it is the old or the new one.
+     * Recreates a volume from its {@code content}, padded with zeros to its size. A crash leaves either the old or the
+     * new volume.
      *
-     * @param replace whether it may be there
-     * @param ring takes the manifest of what has grown
+     * @param replace whether an existing volume may be replaced
+     * @param ring stores the new manifest if the volume grows
      */
     void fill(VolumeMount volume, boolean replace, ChunkSink ring) throws IOException {
         VolumeMount whole = volume;
@@ -127,47 +129,48 @@ final class HostVolumes {
         synchronized (this) {
             Path files = folder.resolve(volume.name());
             if (!replace && Files.exists(files)) {
-                throw new IOException("volume " + volume.name() + " was made by a VM meanwhile: choose another name");
+                throw new IOException(
+                        "a VM has just created a volume named " + volume.name() + ". Choose another name");
             }
-            make(whole, files);
+            create(whole, files);
             resume(volume.name());
         }
     }
 
-    /** The layers of a volume that is there. */
+    /** Returns the layers of an existing volume. */
     DiskLayers layers(String volume) throws IOException {
         Path files = folder.resolve(volume);
         return DiskLayers.of(files.resolve(EXTENTS), files.resolve(DELTA));
     }
 
-    private synchronized Path made(VolumeMount volume) throws IOException {
+    private synchronized Path createIfMissing(VolumeMount volume) throws IOException {
         Path files = folder.resolve(volume.name());
         if (!Files.exists(files)) {
-            make(volume, files);
+            create(volume, files);
         }
-        // Also of one that is there: a node that was started anew has forgotten what was on its way.
+        // Also for an existing volume, because a restarted node has forgotten which chunks it was fetching.
         resume(volume.name());
         return files;
     }
 
-    /** Makes a volume anew as that manifest, or as zeros without a file system. */
-    synchronized void begin(String volume, ChunkId root, long sizeBytes) throws IOException {
+    /** Recreates a volume from a manifest, or as unformatted zeros if {@code root} is zero. */
+    synchronized void recreate(String volume, ChunkId root, long sizeBytes) throws IOException {
         Path made = fresh(volume);
         if (root.isZero()) {
             zeros(made, sizeBytes).close();
         } else {
-            lieOn(made, root);
+            createFrom(made, root);
         }
         putInPlace(volume, made, folder.resolve(volume));
         resume(volume);
     }
 
-    private void make(VolumeMount volume, Path files) throws IOException {
+    private void create(VolumeMount volume, Path files) throws IOException {
         Path made = fresh(volume.name());
         if (volume.content() == null) {
             makeEmpty(volume, made);
         } else {
-            lieOn(made, ChunkId.ofHex(volume.content()));
+            createFrom(made, ChunkId.ofHex(volume.content()));
         }
         putInPlace(volume.name(), made, files);
     }
@@ -178,7 +181,7 @@ final class HostVolumes {
         return Files.createDirectory(made);
     }
 
-    private void lieOn(Path made, ChunkId root) throws IOException {
+    private void createFrom(Path made, ChunkId root) throws IOException {
         Manifest content = ManifestStore.read(root, chunks);
         ExtentMap.writeArriving(made.resolve(EXTENTS), content, root, store);
         DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root)
@@ -201,12 +204,14 @@ final class HostVolumes {
             Files.move(made, files, StandardCopyOption.ATOMIC_MOVE);
             NativeFile.syncDirectory(folder);
         } finally {
-            settle(volume);
+            finishReplace(volume);
         }
     }
 
-    /** What has made way for another goes if that is there, and else takes its place again. */
-    private void settle(String volume) throws IOException {
+    /**
+     * Finishes a replacement: deletes the old volume if the new one is in place, and otherwise moves the old one back.
+     */
+    private void finishReplace(String volume) throws IOException {
         Path replaced = folder.resolve(REPLACED + volume);
         if (Files.exists(folder.resolve(volume))) {
             discard(replaced, volume);
@@ -222,7 +227,7 @@ final class HostVolumes {
         }
     }
 
-    /** Goes on to bring what a volume lacks that did not begin empty. */
+    /** Resumes fetching the chunks of the volume's initial content. */
     void resume(String volume) throws IOException {
         DiskLayers layers = layers(volume);
         for (int n = 0; n <= layers.ground(); n++) {
@@ -246,7 +251,7 @@ final class HostVolumes {
         Files.delete(image);
     }
 
-    /** An ext4 with nothing in it, not even the folder of things that were lost: databases want theirs empty. */
+    /** Creates an empty ext4 file system. It has no lost+found, because databases require an empty data directory. */
     private static void format(Path image, long sizeBytes) throws IOException {
         try (NativeFile file = NativeFile.create(image)) {
             file.truncate(sizeBytes);
@@ -283,12 +288,14 @@ final class HostVolumes {
         }
     }
 
-    /** Waits for the locks of machines that are over. The kernel keeps them, so none outlives its process. */
+    /**
+     * Waits until stopped machines have released their locks. The kernel holds the locks, so none outlives its process.
+     */
     private static void awaitFree(VolumeMount volume, Path delta) throws IOException {
         long end = System.nanoTime() + FREE_WITHIN_NS;
         while (!isFree(delta, volume.readOnly())) {
             if (System.nanoTime() > end) {
-                throw new IOException("volume " + volume.name() + " is in use by another machine of this host");
+                throw new IOException("volume " + volume.name() + " is in use by another VM on this host");
             }
             LockSupport.parkNanos(FREE_POLL_NS);
         }
@@ -300,7 +307,7 @@ final class HostVolumes {
         }
     }
 
-    /** Deletes a volume; one that is not there is deleted already. */
+    /** Deletes a volume. Does nothing if it does not exist. */
     synchronized void delete(String name) throws IOException {
         release(folder.resolve(name));
         discard(folder.resolve(name), name);
@@ -316,14 +323,14 @@ final class HostVolumes {
         }
     }
 
-    /** Removes what a process has left that was killed while it made or deleted one. */
+    /** Cleans up after a node that was killed while it created, replaced or deleted a volume. */
     synchronized void removeLeftovers() throws IOException {
         if (!Files.isDirectory(folder)) {
             return;
         }
         try (DirectoryStream<Path> replaced = Files.newDirectoryStream(folder, REPLACED + "*")) {
             for (Path each : replaced) {
-                settle(each.getFileName().toString().substring(REPLACED.length()));
+                finishReplace(each.getFileName().toString().substring(REPLACED.length()));
             }
         }
         try (DirectoryStream<Path> left = Files.newDirectoryStream(folder, "{" + NEW + "," + GONE + "}*")) {

@@ -20,18 +20,19 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * What runs guests on this host, and what of it is chosen for a VM that does not say.
+ * The hypervisors that are available on this host. Also chooses one for a VM that does not request a specific
+ * hypervisor.
  *
- * @param kvm what its KVM is good for
- * @param qemu whether there is a QEMU
+ * @param kvm which guests the host's KVM can run
+ * @param qemu whether QEMU is available, and with which accelerator
  */
 public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
     /**
-     * Looks what there is of those that may be used.
+     * Probes the allowed hypervisors.
      *
-     * @param allowed which may
-     * @param kvm finds out what KVM is good for; not asked if it may not be used
-     * @param accelerator what QEMU is to run on, or null for what is best
+     * @param allowed the node's --hypervisor setting
+     * @param kvm probes KVM; not called if KVM is not allowed
+     * @param accelerator QEMU's accelerator, or null for the best available
      */
     public static Hypervisors find(Hypervisor allowed, Supplier<KvmSupport> kvm, Accelerator accelerator) {
         String forbidden = "the node was started with --hypervisor " + allowed.label();
@@ -45,7 +46,10 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
                         : QemuSupport.find(accelerator, found.linux()));
     }
 
-    /** The levels of CPU that each cannot show to guests, for the registry. What QEMU translates has them all. */
+    /**
+     * Returns the CPU levels that each hypervisor cannot offer to guests, for the cluster state. QEMU's emulation
+     * offers all levels.
+     */
     public Map<Hypervisor, List<String>> lackedCpus() {
         List<String> levels = kvm.lacks().stream().map(CpuTemplate::label).toList();
         return qemu.accelerator() == Accelerator.KVM
@@ -53,7 +57,7 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
                 : Map.of(Hypervisor.KVM, levels);
     }
 
-    /** Those that there are, for the registry. */
+    /** Returns the usable hypervisors, for the cluster state. */
     public List<Hypervisor> usable() {
         List<Hypervisor> usable = new ArrayList<>();
         if (kvm.usable()) {
@@ -66,9 +70,9 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
     }
 
     /**
-     * What runs that VM here.
+     * Chooses the hypervisor for a VM on this host.
      *
-     * @throws IllegalStateException if nothing does, that says what to do
+     * @throws IllegalStateException with advice for the user if none can run the VM
      */
     Hypervisor choose(ResolvedSpec spec) {
         Hypervisor chosen = spec.hypervisor();
@@ -77,17 +81,20 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
             chosen = best || !qemu.usable() ? Hypervisor.KVM : Hypervisor.QEMU;
         }
         if (chosen == Hypervisor.KVM && !kvm.usable()) {
-            throw new IllegalStateException("this host has no KVM that VM " + spec.name() + " could run on: "
-                    + kvm.why() + (qemu.usable() ? "" : "; and no QEMU: " + qemu.why()));
+            throw new IllegalStateException("cannot run VM " + spec.name() + ": KVM is not usable on this host: "
+                    + kvm.why() + (qemu.usable() ? "" : "; QEMU is not usable either: " + qemu.why()));
         }
         if (chosen == Hypervisor.QEMU && !qemu.usable()) {
-            throw new IllegalStateException(
-                    "VM " + spec.name() + " asks for QEMU, which this host cannot use: " + qemu.why());
+            throw new IllegalStateException("cannot run VM " + spec.name()
+                    + ": it requires QEMU, which is not usable on this host: " + qemu.why());
         }
         return chosen;
     }
 
-    /** What runs that VM here, in words: "kvm", or "qemu/tcg"; empty if nothing does. */
+    /**
+     * Returns the label of the VM's hypervisor on this host, such as "kvm" or "qemu/tcg", or an empty string if none
+     * can run it.
+     */
     String describe(ResolvedSpec spec) {
         try {
             return choose(spec) == Hypervisor.KVM
@@ -98,7 +105,7 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
         }
     }
 
-    /** Whether its guest takes more of a KVM than small kernels do. */
+    /** Returns whether the guest may be Linux, which needs more KVM features than small kernels do. */
     private static boolean isLinux(ResolvedSpec spec) {
         if (spec.linux() != null || spec.extras().cd() != null) {
             return true;
@@ -112,7 +119,10 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
                 .orElseGet(() -> isLinux(Path.of(boot.kernel())));
     }
 
-    /** Whether a file is a Linux; not if it is no kernel at all, which whoever starts it will tell. */
+    /**
+     * Returns whether a file is a Linux kernel. For a file that is no kernel at all it returns false, and the start
+     * reports the error.
+     */
     public static boolean isLinux(Path kernel) {
         try {
             return KernelKind.of(kernel).stream().anyMatch(kind -> kind.startsWith("Linux"));
@@ -121,7 +131,7 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
         }
     }
 
-    /** Whether the code of a VM's guest is translated here. */
+    /** Returns whether the VM runs in software emulation (QEMU with TCG) on this host. */
     boolean emulates(ResolvedSpec spec) {
         return choose(spec) == Hypervisor.QEMU && qemu().accelerator() == Accelerator.TCG;
     }

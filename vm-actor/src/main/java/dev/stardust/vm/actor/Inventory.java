@@ -19,33 +19,37 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * What a node that was started finds, compared with what the registry says: which VMs it takes up, which it ends. Pure.
+ * Startup reconciliation: compares the VMs that a starting node finds on its host with the cluster state, and decides
+ * which to adopt and which to discard. It has no side effects.
  */
 public final class Inventory {
-    static final String DIED = "its worker process died while the node was down";
+    static final String DIED = "its worker process exited while the node was down";
 
-    /** The reclaim of a host that was away when the registry was made: the others have gone on without it. */
+    /**
+     * Marks the reclaim of a host that was absent when the cluster state was recovered. The other hosts have continued
+     * without it.
+     */
     public static final String LATE = "late";
 
     private Inventory() {}
 
-    /** What to do with one VM. */
+    /** The decision for one VM. */
     public sealed interface Step {
-        /** Take it up in this state; {@code machine} tells whether a worker has its machine. */
+        /** Adopt the VM in this state. {@code machine} is true if a worker holds its machine. */
         record TakeUp(VmRecord record, VmState state, boolean machine) implements Step {}
 
-        /** It has no right to be here: end its machine, if there is one, and delete its files. */
+        /** The VM is not assigned to this host: destroy its machine, if any, and delete its files. */
         record Discard(String vm) implements Step {}
     }
 
     /**
-     * Plans.
+     * Decides what to do with each VM.
      *
      * @param self this host's id
-     * @param records what {@code records/NAME/vm.json} say
-     * @param machines what the workers hold
-     * @param placements what the registry says, read linearizably: nothing may be ended on old news
-     * @param specs the specs of the VMs that are placed here
+     * @param records the contents of {@code records/NAME/vm.json}
+     * @param machines the machines that the workers hold
+     * @param placements the placements from a linearizable read, because no VM may be discarded on stale data
+     * @param specs the specs of the VMs that are placed on this host
      */
     public static List<Step> plan(
             String self,
@@ -56,7 +60,10 @@ public final class Inventory {
         return plan(self, records, machines, placements, specs, vm -> false);
     }
 
-    /** As the other; the disks of VMs that were {@code leftBehind} here stay until they are kept as snapshots. */
+    /**
+     * Decides what to do with each VM. VMs that match {@code leftBehind} keep their disks until these are saved as
+     * snapshots.
+     */
     public static List<Step> plan(
             String self,
             Map<String, VmRecord> records,
@@ -79,14 +86,20 @@ public final class Inventory {
             MachineInfo machine = machines.get(vm);
             if (record != null && !here && leftBehind.test(vm)) {
                 VmState state = machine == null ? VmState.STOPPED : VmState.RUNNING;
-                steps.add(new Step.TakeUp(record.in(state, "it is no longer this host's"), state, machine != null));
+                steps.add(new Step.TakeUp(
+                        record.in(state, "it is no longer assigned to this host"), state, machine != null));
             } else if (machine != null) {
                 steps.add(withMachine(vm, record, machine, here ? placement : null));
             } else if (record != null) {
                 steps.add(withoutMachine(record, here ? placement : null));
             } else {
                 steps.add(new Step.TakeUp(
-                        VmRecord.of(vm, specs.get(vm), placement.epoch(), VmState.FAILED, "it was never started here"),
+                        VmRecord.of(
+                                vm,
+                                specs.get(vm),
+                                placement.epoch(),
+                                VmState.FAILED,
+                                "it was never started on this host"),
                         VmState.FAILED,
                         false));
             }
@@ -94,7 +107,10 @@ public final class Inventory {
         return steps;
     }
 
-    /** What has a recovered registry know the VMs that a host got after its moment; what it has in vain is left behind, and so kept. */
+    /**
+     * Returns the change that adds this host's newer VMs to a cluster state that was recovered from a backup. A VM that
+     * belongs to another host is marked as left behind, so that its disks are preserved.
+     */
     public static Change<Void> reclaim(String self, Map<String, VmRecord> records, Picture picture) {
         List<Compare> when = new ArrayList<>();
         List<Op> then = new ArrayList<>();
@@ -173,7 +189,7 @@ public final class Inventory {
         if (record == null) {
             return new Step.Discard(vm);
         }
-        // In flight: the migration's recovery decides, by what became of the attempt.
+        // A migration was in progress. Migration recovery decides from the outcome of the attempt.
         if (MigrationTag.isOutgoing(machine.tag())) {
             return new Step.TakeUp(record, VmState.OUTGOING, true);
         }
@@ -201,7 +217,8 @@ public final class Inventory {
         return switch (record.state()) {
             case STOPPED, ENDED, FAILED -> new Step.TakeUp(now, record.state(), false);
             case STOPPING -> new Step.TakeUp(now.in(VmState.STOPPED, record.reason()), VmState.STOPPED, false);
-            // Committed to here, never started: the migration's recovery tells the source that it is gone.
+            // The migration was committed, but the guest never ran here. Migration recovery reports the loss to the
+            // source.
             case INCOMING -> new Step.TakeUp(record, VmState.INCOMING, false);
             case STARTING, RUNNING, OUTGOING, GONE ->
                 new Step.TakeUp(now.in(VmState.FAILED, DIED), VmState.FAILED, false);

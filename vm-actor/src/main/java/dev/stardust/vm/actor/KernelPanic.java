@@ -9,9 +9,9 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Why a Linux has given up, as it told its serial port. */
+/** Finds the reason for a Linux kernel panic in a VM's serial log. */
 final class KernelPanic {
-    /** The panic itself, and the stack that comes behind it. */
+    /** Enough for the panic message and the stack trace after it. */
     private static final int LAST_BYTES = 8 << 10;
 
     private static final Pattern PANIC = Pattern.compile("Kernel panic - not syncing: ([\\x20-\\x7e]{1,200})");
@@ -20,16 +20,16 @@ final class KernelPanic {
     private KernelPanic() {}
 
     /**
-     * The last one at the end of a log; empty if there is none.
+     * Returns the last panic message near the end of the log, if any.
      *
-     * @param begin how long the log was when that Linux was started
+     * @param begin the length of the log when this boot started
      */
-    static Optional<String> in(Path log, long begin) throws IOException {
+    static Optional<String> find(Path log, long begin) throws IOException {
         if (!Files.exists(log)) {
             return Optional.empty();
         }
         try (RandomAccessFile file = new RandomAccessFile(log.toFile(), "r")) {
-            // One that is shorter by now was cut in the middle.
+            // A log that has become shorter was rotated.
             long own = file.length() < begin ? file.length() : file.length() - begin;
             byte[] end = new byte[(int) Math.min(own, LAST_BYTES)];
             file.seek(file.length() - end.length);
@@ -39,7 +39,7 @@ final class KernelPanic {
             while (panic.find()) {
                 last = panic.group(1).strip();
             }
-            return Optional.ofNullable(MEMORY.equals(last) ? last + "; give the VM more" : last);
+            return Optional.ofNullable(MEMORY.equals(last) ? last + "; give the VM more memory" : last);
         }
     }
 }

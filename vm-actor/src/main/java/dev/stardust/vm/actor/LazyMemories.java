@@ -17,17 +17,23 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The saved memories that VMs of this host run on before all of them is here. For any thread. */
+/**
+ * Lazy loading of saved memory: lets restored VMs run while their memory is still being fetched from other hosts.
+ * Thread-safe.
+ */
 public final class LazyMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LazyMemories.class);
 
-    /** What {@code ps} says. */
-    private static final String WAITING = "waiting for parts of its memory that are not on this host";
+    /** The status that {@code ps} shows. */
+    private static final String WAITING = "waiting for memory pages from other hosts";
 
-    /** Each has a worker of its own; more that start at once are there sooner if they wait for all of it. */
-    private static final int MOST_READERS = 4;
+    /**
+     * Each lazily loading VM needs its own worker. Beyond this number, VMs start sooner if they wait for the whole
+     * memory.
+     */
+    private static final int MAX_READERS = 4;
 
-    /** A VM that has such a worker anyway gains by so much less. */
+    /** A VM that has its own worker anyway benefits from lazy loading at a size that is smaller by this factor. */
     private static final int ALONE_DIVISOR = 8;
 
     private final RingTier chunks;
@@ -35,13 +41,13 @@ public final class LazyMemories implements AutoCloseable {
     private final Workers workers;
     private final long leastBytes;
 
-    /** By the file that they become. */
+    /** Keyed by the path of the complete memory file. */
     private final Map<Path, MemoryArrival> arrivals = new ConcurrentHashMap<>();
 
     /**
-     * None yet.
+     * Creates the loader.
      *
-     * @param leastBytes a memory with less that is not zero is brought whole first
+     * @param leastBytes a saved memory with fewer non-zero bytes is fetched completely before the VM starts
      */
     public LazyMemories(RingTier chunks, FirstReads firstReads, Workers workers, long leastBytes) {
         this.chunks = chunks;
@@ -50,7 +56,7 @@ public final class LazyMemories implements AutoCloseable {
         this.leastBytes = leastBytes;
     }
 
-    /** For a host that brings all first. */
+    /** Returns a loader that never loads lazily. */
     static LazyMemories none(RingTier chunks) {
         return new LazyMemories(chunks, null, null, Long.MAX_VALUE);
     }
@@ -60,10 +66,11 @@ public final class LazyMemories implements AutoCloseable {
     }
 
     /**
-     * Has the VM with that folder run on {@link #arriving}, if that is worth it.
+     * Starts lazy loading into {@link #arriving} for the VM in directory {@code vm}. Returns false if that is
+     * impossible or not worthwhile.
      *
-     * @param alone whether it has a worker of its own anyway
-     * @throws CrowdedException if enough others do
+     * @param alone whether the VM has its own worker anyway
+     * @throws TooManyReadersException if too many VMs are already loading this memory lazily
      */
     boolean begin(ChunkId root, Path whole, Path vm, boolean alone) throws IOException {
         Manifest manifest = ManifestStore.read(root, chunks);
@@ -71,10 +78,10 @@ public final class LazyMemories implements AutoCloseable {
             return false;
         }
         for (ChunkId id : ArrivingFile.firstChunks(manifest)) {
-            chunks.fetch(id); // Not under the lock.
+            chunks.fetch(id); // Fetched outside the lock.
         }
         synchronized (this) {
-            MemoryArrival arrival = underWay(whole);
+            MemoryArrival arrival = inProgress(whole);
             if (Files.exists(whole)) {
                 return false;
             }
@@ -82,30 +89,30 @@ public final class LazyMemories implements AutoCloseable {
                 ArrivingFile.create(arriving(whole), manifest, chunks);
                 arrival = start(root, whole, manifest);
             }
-            if (arrival.readers().size() >= MOST_READERS) {
-                throw new CrowdedException();
+            if (arrival.readers().size() >= MAX_READERS) {
+                throw new TooManyReadersException();
             }
-            LOG.info("VM {} starts before all its memory is here", vm.getFileName());
+            LOG.info("VM {} starts while its memory is loaded lazily", vm.getFileName());
             Files.createFile(ArrivingFile.wanted(vm));
             arrival.add(vm);
             return true;
         }
     }
 
-    /** The VM is to start once all of its memory has {@link #arrived}. */
-    static final class CrowdedException extends RuntimeException {
+    /** Thrown when the VM must wait until its whole memory has {@link #arrived}. */
+    static final class TooManyReadersException extends RuntimeException {
         private static final long serialVersionUID = 1L;
     }
 
-    /** Goes on for a VM that has run on without its node. */
+    /** Resumes lazy loading for a VM that kept running while its node was down. */
     void resume(ChunkId root, Path whole, Path vm) throws IOException {
         if (Files.exists(ArrivingFile.wanted(vm))) {
-            MemoryArrival arrival = underWay(whole);
+            MemoryArrival arrival = inProgress(whole);
             (arrival == null ? start(root, whole, ManifestStore.read(root, chunks)) : arrival).add(vm);
         }
     }
 
-    private MemoryArrival underWay(Path whole) {
+    private MemoryArrival inProgress(Path whole) {
         arrivals.values().removeIf(MemoryArrival::isOver);
         return arrivals.get(whole);
     }
@@ -129,13 +136,13 @@ public final class LazyMemories implements AutoCloseable {
         return arrival;
     }
 
-    /** Completes when that file is not being filled any more; fails if a part of it does not come. */
+    /** Completes when the file is no longer being loaded. Fails if a part cannot be fetched. */
     CompletableFuture<Void> arrived(Path whole) {
-        MemoryArrival arrival = underWay(whole);
+        MemoryArrival arrival = inProgress(whole);
         return arrival == null ? CompletableFuture.completedFuture(null) : arrival.whole();
     }
 
-    /** The VM with that folder has no machine any more. What nobody reads is not brought.  */
+    /** Notes that the VM in that directory no longer has a machine. Loading stops when no VM uses the memory. */
     void release(Path vm) throws IOException {
         if (Files.deleteIfExists(ArrivingFile.wanted(vm))) {
             forget(vm);

@@ -43,35 +43,36 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The memory that VMs had when they moved away, in {@code moved/VM.LIFE.SORT}: most of it need not be sent when they come back, nor what VMs of the
- * same sort have of it. Nothing is known of these files but what their bytes say, so nobody waits for their syncs. For any thread.
+ * Page cache for migrations: keeps the memory of VMs that migrated away, in {@code moved/VM.LIFE.SORT}. A later
+ * migration to this host skips the pages that it finds there, for the same VM or for one that boots the same system.
+ * Pages are matched only by content, so no caller has to wait for these files to be synced. Thread-safe.
  */
 public final class LeftMemories implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeftMemories.class);
-    /** How long one is kept. */
+    /** How long a cached memory is kept. */
     public static final Duration LIFE = Duration.ofDays(1);
 
-    private static final long LOOK_EVERY_MS = 60_000;
-    /** The syncs with which its migration ends would wait for that of a copy. */
+    private static final long CLEANUP_INTERVAL_MS = 60_000;
+    /** Delays the sync of a cached memory, which would slow down the syncs that finish its migration. */
     private static final long SYNC_AFTER_MS = 500;
 
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
-    /** A migration is not over before its copy is written. */
+    /** Size limit, because a migration finishes only after the memory is written to the cache. */
     private static final int LARGEST_MIB = 4096;
 
-    /** To copy more of a running VM would take longer than it spares. */
+    /** Copying a larger running VM would take more time than it saves. */
     private static final int LARGEST_RUNNING_MIB = 1024;
 
-    /** They take at most this part of the room that is free. */
-    private static final int PART = 10;
+    /** The cache uses at most one part in this many of the free disk space. */
+    private static final int FREE_SPACE_DIVISOR = 10;
 
-    private static final int MOST_OF_OTHERS = 2;
+    private static final int MAX_SIMILAR = 2;
 
-    /** The sort of a VM whose memory is for no other, and that gets none of another's. */
+    /** The group of a VM that shares no cached memory with other VMs, in either direction. */
     private static final String ALONE = "alone";
 
-    /** Of the link to a VM's own copy; it ends as the files do that count as guests' memory. */
+    /** Name of the link to a VM's own cached memory. Files with this extension are counted as guest memory. */
     private static final String OWN = "own.mem";
 
     private final Path folder;
@@ -81,14 +82,14 @@ public final class LeftMemories implements AutoCloseable {
     private final Catalog catalog;
     private final LocalVmHost host;
     private final Map<String, CompletableFuture<?>> borrowing = new ConcurrentHashMap<>();
-    /** Copies that this process has put on stable storage, with when they were written. */
+    /** The files that this process has synced, with their modification times. */
     private final Map<Path, FileTime> synced = new ConcurrentHashMap<>();
-    /** Copies that the workers of other VMs have had, and may write to. */
+    /** The files that workers of other VMs have had access to, and could still write to. */
     private final Set<Path> lent = new HashSet<>();
 
-    private final ScheduledExecutorService tidier = Daemons.one("left-memories");
+    private final ScheduledExecutorService cleaner = Daemons.one("left-memories");
 
-    /** Those of the host with that data folder. */
+    /** Opens the cache in that data directory. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
         this.folder = DataLayout.migrationCache(data);
         this.records = DataLayout.records(data);
@@ -96,17 +97,17 @@ public final class LeftMemories implements AutoCloseable {
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;
-        Daemons.every(tidier, LOOK_EVERY_MS, "deleting the memory of VMs that have moved", () -> {
+        Daemons.every(cleaner, CLEANUP_INTERVAL_MS, "cleaning the migration page cache", () -> {
             try {
-                tidy();
+                evict();
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
         });
     }
 
-    /** Tells VMs that start the same system. */
-    private static String sort(ResolvedSpec vm) {
+    /** Returns a key that is equal for VMs that boot the same system. */
+    private static String group(ResolvedSpec vm) {
         if (vm.strict() || vm.extras().mounts() || hasSecrets(vm)) {
             return ALONE;
         }
@@ -115,13 +116,16 @@ public final class LeftMemories implements AutoCloseable {
         return Blake3.hash(system.getBytes(StandardCharsets.UTF_8)).hex();
     }
 
-    /** Their memory stays off the disk, and its hashes, by which a password could be guessed, are not kept. */
+    /**
+     * The memory of a VM with secrets is never cached on disk. Neither are its page hashes, from which a password could
+     * be guessed.
+     */
     private static boolean hasSecrets(ResolvedSpec vm) {
         return vm.workload() != null && !vm.workload().secrets().isEmpty();
     }
 
-    /** What the name of a VM's file begins with: that of no other VM of its name, before or after it. */
-    private String life(String vm) {
+    /** Returns the prefix of the VM's file name. It differs from that of any earlier or later VM with the same name. */
+    private String filePrefix(String vm) {
         return vm + "."
                 + registry.now()
                         .get(Kind.VMS.key(vm))
@@ -129,24 +133,33 @@ public final class LeftMemories implements AutoCloseable {
                         .orElse(0L) + ".";
     }
 
-    /** Keeps that of a machine, if there is room; of one that runs it is of no one moment. Never fails. */
+    /**
+     * Caches a machine's memory if there is enough space. The copy of a running machine is not consistent. Never fails.
+     */
     public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
-        return host.get(() -> !hasSecrets(vm) && vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= room())
+        return host.get(() ->
+                        !hasSecrets(vm) && vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= capacity())
                 .thenCompose(fits -> !fits
                         ? CompletableFuture.completedStage(null)
                         : machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
-                                .thenCompose(done -> host.get(() -> enter(written.resolve(BaseExport.MEMORY), vm))))
+                                .thenCompose(done -> host.get(() -> add(written.resolve(BaseExport.MEMORY), vm))))
                 .exceptionally(failure -> {
-                    LOG.info("the memory of VM {} is not kept for its way back: {}", vm.name(), Causes.text(failure));
+                    LOG.info(
+                            "cannot cache the memory of VM {} for later migrations: {}",
+                            vm.name(),
+                            Causes.text(failure));
                     return null;
                 });
     }
 
-    /** Where nothing has been left for a VM that is to come here, keeps the memory of one of its sort that runs here. Never fails. */
+    /**
+     * If nothing is cached for an incoming VM, caches the memory of a local running VM that boots the same system.
+     * Never fails.
+     */
     public CompletionStage<?> borrowFor(ResolvedSpec vm) {
-        String sort = sort(vm);
-        // VMs of one sort come at once in a drain, and one copy does for all.
+        String sort = group(vm);
+        // A drain sends many similar VMs at once, and one copy serves them all.
         CompletableFuture<?> copy =
                 borrowing.computeIfAbsent(sort, first -> borrow(vm).toCompletableFuture());
         return copy.whenComplete((done, failure) -> borrowing.remove(sort, copy));
@@ -162,8 +175,8 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     private Optional<ResolvedSpec> lender(ResolvedSpec vm) throws IOException {
-        String sort = sort(vm);
-        if (sort.equals(ALONE) || Files.exists(file(vm)) || !ofSort(sort).isEmpty()) {
+        String sort = group(vm);
+        if (sort.equals(ALONE) || Files.exists(file(vm)) || !filesOfGroup(sort).isEmpty()) {
             return Optional.empty();
         }
         return catalog.now().vms().values().stream()
@@ -172,50 +185,50 @@ public final class LeftMemories implements AutoCloseable {
                         .filter(machine -> machine.tag().isEmpty())
                         .isPresent())
                 .filter(other ->
-                        other.memoryMib() <= LARGEST_RUNNING_MIB && sort(other).equals(sort))
+                        other.memoryMib() <= LARGEST_RUNNING_MIB && group(other).equals(sort))
                 .findFirst();
     }
 
-    private List<Path> ofSort(String sort) throws IOException {
+    private List<Path> filesOfGroup(String sort) throws IOException {
         return sort.equals(ALONE)
                 ? List.of()
                 : newestFirst().stream()
                         .filter(file -> file.getFileName().toString().endsWith("." + sort))
-                        .limit(MOST_OF_OTHERS)
+                        .limit(MAX_SIMILAR)
                         .toList();
     }
 
-    private synchronized Path enter(Path written, ResolvedSpec vm) throws IOException {
-        // A worker has made it, and may have made anything.
+    private synchronized Path add(Path written, ResolvedSpec vm) throws IOException {
+        // The worker that wrote the file is not trusted.
         if (!Files.isRegularFile(written, LinkOption.NOFOLLOW_LINKS)
                 || Files.size(written) != (long) vm.memoryMib() << 20) {
-            throw new IOException("its worker wrote something else");
+            throw new IOException("the worker wrote a memory file of the wrong type or size");
         }
-        // Ext4 writes a file out at once that takes the place of another, and syncs of others would wait for that.
+        // Ext4 flushes a file at once when it replaces another, which would delay other syncs.
         Files.deleteIfExists(file(vm));
         Path kept = Files.move(written, file(vm), StandardCopyOption.ATOMIC_MOVE);
         lent.remove(kept);
-        tidy();
+        evict();
         if (canMap(vm)) {
-            var unused = tidier.schedule(() -> sync(kept), SYNC_AFTER_MS, TimeUnit.MILLISECONDS);
+            var unused = cleaner.schedule(() -> sync(kept), SYNC_AFTER_MS, TimeUnit.MILLISECONDS);
         }
         return kept;
     }
 
-    /** Where that of a VM is, if one is kept. */
+    /** Returns the path of the VM's cached memory, which may not exist. */
     public Path file(ResolvedSpec vm) {
-        return folder.resolve(life(vm.name()) + sort(vm));
+        return folder.resolve(filePrefix(vm.name()) + group(vm));
     }
 
-    private long room() throws IOException {
-        return Files.getFileStore(Files.createDirectories(folder)).getUsableSpace() / PART;
+    private long capacity() throws IOException {
+        return Files.getFileStore(Files.createDirectories(folder)).getUsableSpace() / FREE_SPACE_DIVISOR;
     }
 
     /**
-     * The files that likely have pages of a VM which is to come here: its own of before, else those of others of its sort, and first starts
-     * of its kernel. Blocks.
+     * Returns the files that probably contain pages of an incoming VM. These are its own cached memory, or else the
+     * memory of similar VMs and a cached boot of its kernel. Blocks.
      *
-     * @param links takes links to those that may be replaced or deleted meanwhile
+     * @param links directory for hard links to the files that may be replaced or deleted in the meantime
      */
     public synchronized List<Path> like(ResolvedSpec vm, Path links) throws IOException {
         Path own = file(vm);
@@ -223,18 +236,19 @@ public final class LeftMemories implements AutoCloseable {
             return List.of(Files.createLink(links.resolve(OWN), own));
         }
         List<Path> found = new ArrayList<>();
-        for (Path other : ofSort(sort(vm))) {
+        for (Path other : filesOfGroup(group(vm))) {
             lent.add(other);
             found.add(Files.createLink(links.resolve("other-" + found.size()), other));
         }
         if (vm.memory() == null && vm.linux() != null) {
-            // Not by a link, through which its worker could write to them. They hold nothing of anybody.
+            // No hard link, because the worker could write through it. A cached boot contains no private data.
             catalog.now().all(Kind.BOOTS).values().stream()
                     .map(SnapshotEntry::spec)
                     .filter(boot -> boot.linux() != null
                             && boot.linux().kernel().equals(vm.linux().kernel()))
                     .map(host::memoryFile)
-                    .filter(file -> file.toFile().setLastModified(System.currentTimeMillis())) // The newest are kept.
+                    .filter(file -> file.toFile()
+                            .setLastModified(System.currentTimeMillis())) // Cleanup keeps the most recently used files.
                     .findFirst()
                     .ifPresent(found::add);
         }
@@ -242,8 +256,8 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     /**
-     * Whether files that {@link #like} gave are the VM's own copy, and its machine may map that as its RAM. If so the copy is kept no more:
-     * no other VM's worker is to get at it. Blocks.
+     * Returns whether the files from {@link #like} are the VM's own cached memory and its machine may map that as RAM.
+     * If so, the file leaves the cache, so that no other VM's worker can reach it. Blocks.
      */
     public synchronized boolean giveAsRam(ResolvedSpec vm, List<Path> files) throws IOException {
         Path own = file(vm);
@@ -265,18 +279,21 @@ public final class LeftMemories implements AutoCloseable {
                 && vm.extras().folders().isEmpty();
     }
 
-    /** Pages that never reached the disk would be lost to a guest that maps them. */
+    /** A guest that maps the file would lose any page that never reached the disk. */
     private void sync(Path copy) {
         try (FileChannel file = FileChannel.open(copy)) {
             FileTime written = Files.getLastModifiedTime(copy);
             file.force(true);
             synced.put(copy, written);
         } catch (IOException e) {
-            LOG.debug("{} is not synced: {}", copy, e.toString());
+            LOG.debug("cannot sync {}: {}", copy, e.toString());
         }
     }
 
-    /** A new name for a folder of links, beside the VM's record: no worker reaches it, and it goes with the VM. */
+    /**
+     * Returns a new path for a directory of links. It is next to the VM's record, so no worker can reach it and it is
+     * deleted with the VM.
+     */
     public Path desk(ResolvedSpec vm) {
         return records.resolve(vm.name()).resolve("known-" + UUID.randomUUID());
     }
@@ -289,15 +306,15 @@ public final class LeftMemories implements AutoCloseable {
         }
     }
 
-    /** Deletes those that are old, have no room, or are of VMs that were removed. */
-    synchronized void tidy() throws IOException {
+    /** Deletes the files that have expired, exceed the space limit, or belong to removed VMs. */
+    synchronized void evict() throws IOException {
         synced.keySet().removeIf(Files::notExists);
         lent.removeIf(Files::notExists);
-        long room = room();
+        long room = capacity();
         for (Path file : newestFirst()) {
             String name = file.getFileName().toString();
             boolean old = Files.getLastModifiedTime(file).toInstant().plus(LIFE).isBefore(Instant.now());
-            if (old || Files.size(file) > room || !name.startsWith(life(name.split("\\.", 2)[0]))) {
+            if (old || Files.size(file) > room || !name.startsWith(filePrefix(name.split("\\.", 2)[0]))) {
                 Files.delete(file);
             } else {
                 room -= Files.size(file);
@@ -305,9 +322,9 @@ public final class LeftMemories implements AutoCloseable {
         }
     }
 
-    /** Looks after them no more. */
+    /** Stops the periodic cleanup. */
     @Override
     public void close() {
-        tidier.shutdown();
+        cleaner.shutdown();
     }
 }

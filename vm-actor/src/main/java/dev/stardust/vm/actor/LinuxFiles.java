@@ -18,8 +18,8 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
 /**
- * Kernels and initrds of Linux guests in the node's folder {@code boot}, each made once for all VMs that start with it. A file is
- * whole under its name, which says what is in it. For one thread at a time.
+ * Caches the kernels and initrds of Linux guests in the node's {@code boot} directory. Each file is built once for all
+ * VMs, appears atomically, and is named after its content. Not thread-safe.
  */
 final class LinuxFiles {
     private static final int ALIGNMENT = 4;
@@ -34,14 +34,13 @@ final class LinuxFiles {
         this.chunks = chunks;
     }
 
-    /** The kernel's file. */
     Path kernel(ImageLinux linux) throws IOException {
         return file(
                 "kernel-" + linux.kernel().manifest(),
                 target -> chunks.copy(ChunkId.ofHex(linux.kernel().manifest()), target));
     }
 
-    /** The initrd's file, with the agent in it. */
+    /** Returns the initrd, with the guest agent added. */
     Path initrd(ImageLinux linux) throws IOException {
         return file(initrdName(linux), target -> {
             if (linux.initrd() != null) {
@@ -52,13 +51,13 @@ final class LinuxFiles {
         });
     }
 
-    /** Tells what is in it. */
+    /** Returns a file name that identifies the initrd's content. */
     static String initrdName(ImageLinux linux) throws IOException {
         String modules = linux.modules() == null ? "none" : linux.modules().manifest();
         return "initrd-" + (linux.initrd() != null ? linux.initrd().manifest() : modules) + "-" + agentId();
     }
 
-    /** Tells builds of the agent apart. */
+    /** Identifies the build of the guest agent. */
     private static String agentId() throws IOException {
         return Blake3.hash(Initramfs.agent()).hex().substring(0, AGENT_ID_DIGITS);
     }
@@ -112,7 +111,7 @@ final class LinuxFiles {
         }
     }
 
-    /** The folder {@code lib/modules/VERSION} that was in the tar. */
+    /** Unpacks the kernel modules and returns their {@code lib/modules/VERSION} directory. */
     private static Path unpack(Path tar, Path into) throws IOException {
         Path root = null;
         try (InputStream in = Files.newInputStream(tar);
@@ -125,7 +124,8 @@ final class LinuxFiles {
                 Path file = into.resolve(name).normalize();
                 String below = name.substring(MODULES.length());
                 if (!file.startsWith(into.resolve(MODULES)) || below.indexOf('/') <= 0) {
-                    throw new IOException("the kernel's modules have a file " + name + ", which leads elsewhere");
+                    throw new IOException(
+                            "the kernel module archive contains " + name + ", which is outside its module directory");
                 }
                 root = into.resolve(MODULES).resolve(below.substring(0, below.indexOf('/')));
                 Files.createDirectories(file.getParent());
@@ -133,7 +133,7 @@ final class LinuxFiles {
             }
         }
         if (root == null) {
-            throw new IOException("the kernel's modules are none: no file in " + MODULES);
+            throw new IOException("the kernel module archive has no files in " + MODULES);
         }
         return root;
     }

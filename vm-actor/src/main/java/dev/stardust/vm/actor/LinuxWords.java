@@ -3,12 +3,15 @@ package dev.stardust.vm.actor;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 
-/** The command line of a Linux that is started from an image; the agent's own words are in docs/internals/formats-agent.md. */
+/**
+ * Builds the kernel command line of a Linux guest that boots from an image. The guest agent's parameters are described
+ * in docs/internals/formats-agent.md.
+ */
 public final class LinuxWords {
-    /** What a network that QEMU makes up gives to its guest. */
+    /** The guest's address, gateway and name server on QEMU's user network. */
     static final String QEMU_ADDRESS = "10.0.2.15/24,10.0.2.2,10.0.2.3";
 
-    /** The guest asks the network. */
+    /** The guest gets its address by DHCP. */
     static final String DHCP = "dhcp";
 
     private static final String ADDRESS = "stardust.ip=";
@@ -17,9 +20,10 @@ public final class LinuxWords {
     private LinuxWords() {}
 
     /**
-     * The words for that VM.
+     * Returns the kernel command line of a VM.
      *
-     * @param address the guest's address, gateway and name server on its first network, {@link #DHCP}, or null without one
+     * @param address the guest's address, gateway and name server on its first interface, {@link #DHCP}, or null if
+     *     it has no network
      */
     public static String of(ResolvedSpec spec, String address) {
         return of(spec, address, spec.hostName(), spec.id());
@@ -35,7 +39,8 @@ public final class LinuxWords {
             add(words, "rdinit=", "/stardust-agent");
             add(words, "root=", linux.root());
             add(words, "rootfstype=", linux.rootType());
-            // The agent writes to the root before the init would make it writable, and without an fstab none does.
+            // The agent writes to the root file system before init would remount it writable. Without an fstab, init
+            // never does.
             add(words, spec.disks().get(0).readOnly() ? "ro" : "rw", "");
         } else {
             add(words, "stardust.root=", linux.root());
@@ -54,19 +59,19 @@ public final class LinuxWords {
         if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);
         }
-        // Later words count, and those of whoever runs the VM most.
+        // Later parameters win, so the user's come last.
         add(words, linux.args(), "");
         add(words, own, "");
         return words.toString();
     }
 
-    /** Whether its user says what its address is. */
+    /** Returns whether the user's kernel parameters set the guest's address. */
     static boolean hasOwnAddress(ResolvedSpec spec) {
         return spec.boot().args().contains(ADDRESS);
     }
 
-    /** The same words for all that differ in their names and ids alone. */
-    static String ofAny(ResolvedSpec spec, String address) {
+    /** Returns the command line without the VM's host name and id, for the key of a cached boot. */
+    static String withoutIdentity(ResolvedSpec spec, String address) {
         return of(spec, address, null, null);
     }
 

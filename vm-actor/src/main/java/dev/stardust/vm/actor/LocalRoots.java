@@ -12,13 +12,16 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What the VMs and volumes of a host lie on, of which the registry knows only what they began as. */
+/**
+ * Finds the garbage collection roots on this host: the manifests that its VM disks and volumes currently use. The
+ * cluster state knows only the manifests that they started from.
+ */
 public final class LocalRoots {
     private static final Pattern MAP = Pattern.compile("(.*\\.)?extents(\\.[0-9]+)?");
 
     private LocalRoots() {}
 
-    /** Adds those of a data folder; fails if one cannot be read. Blocks. */
+    /** Adds the roots found in a data directory. Fails if one cannot be read. Blocks. */
     public static void addTo(Roots roots, Path data) throws IOException {
         VmRecords records = new VmRecords(DataLayout.records(data));
         for (String vm : records.names()) {
@@ -40,7 +43,7 @@ public final class LocalRoots {
             roots.manifest(
                     ExtentMap.open(map).manifest().hex(), data.relativize(map).toString());
         } catch (NoSuchFileException e) {
-            // It has gone since.
+            // The file was deleted after it was listed.
         }
     }
 

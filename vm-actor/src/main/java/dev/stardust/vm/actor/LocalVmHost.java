@@ -44,20 +44,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@link VmHost} on the node's data folder: {@code records/NAME} holds what the node keeps of a VM, out of its worker's
- * reach; {@code vms/NAME} what its worker takes and makes: kernel, extent maps, what it wrote to its disks and its serial
- * output; {@code bases/ID.mem} the RAM that clones share; {@code volumes/NAME} the disks that outlive VMs.
+ * Implements {@link VmHost} on the node's data directory.
+ *
+ * <p>{@code records/NAME} holds the node's record of a VM, out of the worker's reach. {@code vms/NAME} holds the files
+ * that the worker uses: kernel, extent maps, disk writes and serial log. {@code bases/ID.mem} is the RAM that clones
+ * share, and {@code volumes/NAME} is a named volume.
  */
 public final class LocalVmHost implements VmHost, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LocalVmHost.class);
 
-    /** A start also waits for files, chunks and other processes. */
+    /** More than one, because a start also waits for files, chunks and other processes. */
     private static final int STARTS_PER_PROCESSOR = 2;
 
     private final Path vms;
     private final VmRecords records;
     private final BootFiles bootFiles;
-    private final VmBases bases;
+    private final SavedMemories bases;
     private final LazyMemories lazy;
     private final VmDisks disks;
     private final VmNetworks networks;
@@ -68,7 +70,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final SpareGuests<RemoteMachine> spares;
     private final SpareLinks spareLinks;
 
-    /** More starts at a time would only share the host's processors, and all be late together. */
+    /** Limits concurrent starts. More would only compete for the CPUs and all finish late. */
     private final AsyncPermits starts =
             new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors());
 
@@ -76,14 +78,14 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private volatile Care care = Care.NONE;
     private volatile Optional<Replicas> replicas = Optional.empty();
 
-    /** How long the serial logs of VMs were when these were started last, as far as this node did it. */
+    /** The length of each VM's serial log when this node process last started the VM. */
     private final Map<String, Long> logBegins = new ConcurrentHashMap<>();
 
     /**
-     * A host.
+     * Creates a host that fetches saved memory completely before it starts a VM.
      *
-     * @param data the node's data folder
-     * @param blocking where files may be read and written, programs run and chunks waited for
+     * @param data the node's data directory
+     * @param blocking executor for file I/O, external programs and waiting for chunks
      */
     public LocalVmHost(
             Path data,
@@ -97,7 +99,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this(data, chunks, disks, LazyMemories.none(chunks), workers, network, hypervisors, boots, blocking);
     }
 
-    /** One whose VMs may run before all their memory is here. */
+    /** Creates a host that can load saved memory lazily. */
     public LocalVmHost(
             Path data,
             RingTier chunks,
@@ -112,7 +114,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         vms = DataLayout.vms(data);
         records = new VmRecords(DataLayout.records(data));
         bootFiles = new BootFiles(DataLayout.bootFiles(data), chunks);
-        bases = new VmBases(DataLayout.bases(data), chunks, lazy);
+        bases = new SavedMemories(DataLayout.bases(data), chunks, lazy);
         this.disks = disks;
         networks = new VmNetworks(network);
         this.hypervisors = hypervisors;
@@ -123,7 +125,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         spares = new SpareGuests<>(new SpareMachines(this, workers, disks, spareLinks, blocking));
     }
 
-    /** From now on its VMs have rules, and volumes may have copies. */
+    /** Sets the VM policy and enables volume replication. */
     public void lookedAfterBy(Care rules, Replicas copies) {
         care = rules;
         replicas = Optional.of(copies);
@@ -161,7 +163,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return get(() -> records.find(vm));
     }
 
-    /** What is kept of all VMs, by name. A record that cannot be read is left alone and reported in the log. */
+    /** Returns the records of all VMs, by name. An unreadable record is logged and skipped. */
     public CompletionStage<Map<String, VmRecord>> records() {
         return get(records::all);
     }
@@ -186,7 +188,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         if (!made.networks().equals(wanted.networks())) {
             networks.detach(record.name());
         }
-        return record.madeOf(wanted.onDisksOf(record.spec()));
+        return record.withSpec(wanted.onDisksOf(record.spec()));
     }
 
     @Override
@@ -214,7 +216,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private CompletionStage<RemoteMachine> goingOn(VmRecord record) {
         if (!HostSystem.IS_LINUX) {
             return CompletableFuture.failedStage(
-                    new StateRefusedException(new IOException(HostSystem.needsLinux("saved memory"))));
+                    new StateRefusedException(new IOException(HostSystem.needsLinux("restoring saved memory"))));
         }
         ResolvedSpec spec = record.spec();
         return spareOrRestored(record)
@@ -241,7 +243,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 && hypervisors.emulates(spec)
                 && !spec.strict()
                 && spec.hostPorts().isEmpty()
-                && boots.passes(record.name())
+                && boots.isAutoRemoved(record.name())
                 && care.permit(record) == null;
         return (ordinary ? spares.take(record) : CompletableFuture.completedStage(Optional.<RemoteMachine>empty()))
                 .thenCompose(spare -> spare.map(CompletableFuture::completedStage)
@@ -256,7 +258,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     /** A state is not given up for a page that was late. */
     private boolean mayDoWithAllMemory(String vm, Throwable failure) {
         Throwable cause = Causes.of(failure);
-        return cause instanceof LazyMemories.CrowdedException
+        return cause instanceof LazyMemories.TooManyReadersException
                 || (cause instanceof StateRefusedException && Files.exists(ArrivingFile.wanted(folder(vm))));
     }
 
@@ -300,7 +302,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 && (from != Beginning.BOOT
                         || !spec.extras().folders().isEmpty()
                         || spec.networks().stream().anyMatch(nic -> nic.bridge() != null))) {
-            throw new IOException(HostSystem.needsLinux("a migration, a bridge or a folder of the host"));
+            throw new IOException(HostSystem.needsLinux("using migration, a bridge or a host directory"));
         }
         Path folder = folder(vm);
         boolean qemu = hypervisors.choose(spec) == Hypervisor.QEMU;
@@ -318,7 +320,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         }
     }
 
-    /** Those of a worker that was killed: one that may not connect cannot tell them from sockets in use. */
+    /**
+     * Deletes the sockets of a killed worker. A sandboxed worker may not connect to them, so it cannot tell that they
+     * are stale.
+     */
     private static void removeSockets(Path folder) throws IOException {
         try (DirectoryStream<Path> sockets = Files.newDirectoryStream(Files.createDirectories(folder), "*.sock")) {
             for (Path socket : sockets) {
@@ -341,12 +346,12 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 record.epoch(),
                 spec.memoryMib(),
                 spec.cpus(),
-                from == Beginning.BOOT ? bootFiles.of(spec, folder, networks.address(vm, devices.nics())) : null,
+                from == Beginning.BOOT ? bootFiles.prepare(spec, folder, networks.address(vm, devices.nics())) : null,
                 from == Beginning.ANY_MEMORY
-                        ? bases.memoryAtOnce(spec, folder, isAlone(devices, spec))
+                        ? bases.lazyMemory(spec, folder, isAlone(devices, spec))
                         : bases.memory(spec),
                 log(vm).toString(),
-                disks.of(spec, folder),
+                disks.prepare(spec, folder),
                 devices,
                 qemu ? hypervisors.qemu().accelerator() : null,
                 tag);
@@ -387,7 +392,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<Optional<String>> panic(String vm) {
-        return get(() -> KernelPanic.in(log(vm), logBegins.getOrDefault(vm, 0L)));
+        return get(() -> KernelPanic.find(log(vm), logBegins.getOrDefault(vm, 0L)));
     }
 
     @Override
@@ -402,7 +407,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public ResolvedSpec networked(ResolvedSpec spec) {
-        return networks.made(spec);
+        return networks.withAddresses(spec);
     }
 
     @Override
@@ -412,7 +417,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public String remark(String vm) {
-        return networks.complaint(vm);
+        return networks.warning(vm);
     }
 
     @Override
@@ -446,7 +451,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             forget(vm);
             networks.detach(vm);
             disks.release(vm, folder(vm));
-            spares.gone(vm);
+            spares.vmRemoved(vm);
         });
     }
 
@@ -460,7 +465,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         lazy.release(folder(vm));
         FileTree.delete(folder(vm));
         spareLinks.remove(vm);
-        bases.tidy(() -> records.all().values().stream()
+        bases.evict(() -> records.all().values().stream()
                 .map(record -> record.spec().memory())
                 .filter(Objects::nonNull)
                 .collect(Collectors.toSet()));
@@ -472,28 +477,28 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     /**
-     * Removes folders of VMs of which nothing is written down: a process that is killed while it deletes a VM leaves some.
-     * Blocks; to be called once, before anybody works with this host's VMs.
+     * Removes the directories of VMs that have no record, which remain if the node is killed while it deletes a VM.
+     * Blocks. Call it once, before any other use of this host's VMs.
      *
-     * @param running names of the VMs that workers hold, which keep theirs
+     * @param running the VMs that workers hold, whose directories are kept
      */
     public void removeLeftovers(Set<String> running) throws IOException {
         disks.volumes().removeLeftovers();
-        spareLinks.takeStock();
+        spareLinks.load();
         Set<String> known = new TreeSet<>(records.names());
         known.addAll(VmRecords.folders(vms));
         for (String vm : known) {
             if (!records.has(vm) && !running.contains(vm) && !Files.isSymbolicLink(folder(vm))) {
-                LOG.info("removing what is left of VM {}", vm);
+                LOG.info("removing leftover files of VM {}", vm);
                 forget(vm);
             }
         }
     }
 
     /**
-     * Goes on with what the VMs need that have run on without this node. Blocks.
+     * Resumes lazy loading and volume replication for the VMs that kept running while the node was down. Blocks.
      *
-     * @param running their names
+     * @param running the names of those VMs
      */
     public void resume(Set<String> running) throws IOException {
         Set<String> memories = new HashSet<>();
@@ -501,8 +506,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             if (running.contains(record.name())) {
                 memories.add(record.spec().memory());
                 replicas.ifPresent(copies -> copies.resume(record));
-                // The node may have died amid a snapshot.
-                workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.letGo(machine));
+                // The node may have died during a snapshot.
+                workers.machine(record.name()).ifPresent(machine -> ChunkBaseSaver.releaseExport(machine));
                 goOn(record.name(), () -> bases.resume(record.spec(), folder(record.name())));
                 goOn(record.name(), () -> disks.resume(record.spec(), folder(record.name())));
             }
@@ -514,34 +519,40 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         try {
             bringing.run();
         } catch (IOException | RuntimeException e) {
-            LOG.error("VM {} gets no more of what is on other hosts: {}", vm, e.getMessage());
+            LOG.error("cannot resume lazy loading for VM {}: {}", vm, e.getMessage());
         }
     }
 
-    /** Completes when all of a VM's memory can be read. */
+    /** Completes when the VM's whole memory is on this host. */
     CompletionStage<Void> memoryArrived(ResolvedSpec vm) {
         return bases.arrived(vm).thenRun(() -> bases.requireWhole(vm, folder(vm.name())));
     }
 
-    /** Makes the map for a layer of a VM's disk whose content below it is that of a manifest; its worker is to be told then. */
-    void lieOn(ResolvedSpec vm, int disk, int layer, ChunkId root) throws IOException {
-        disks.lieOn(layers(vm, disk, layer).extents(layer), root);
+    /**
+     * Writes the extent map that replaces everything below a disk layer with a manifest. The caller must then notify
+     * the worker.
+     */
+    void rebase(ResolvedSpec vm, int disk, int layer, ChunkId root) throws IOException {
+        disks.writeExtentMap(layers(vm, disk, layer).extents(layer), root);
     }
 
-    /** The layers of a VM's disk, of which that one must be there; behind its own come its volumes. */
+    /**
+     * Returns the layers of a VM's disk, and fails if {@code layer} is missing. Volumes are numbered after the VM's own
+     * disks.
+     */
     DiskLayers layers(ResolvedSpec vm, int disk, int layer) throws IOException {
-        // By what it was when it was frozen: a deploy may have given it other volumes since.
+        // Uses the spec from the time of the freeze, because a deployment may have changed the VM's volumes since.
         int own = vm.disks().size();
         DiskLayers layers = disk < own
                 ? VmDisks.layers(folder(vm.name()), disk)
                 : volumes().layers(vm.extras().volumes().get(disk - own).name());
         if (layers.top() < layer) {
-            throw new IOException("VM " + vm.name() + " was removed or made anew meanwhile");
+            throw new IOException("VM " + vm.name() + " was removed or recreated during the snapshot");
         }
         return layers;
     }
 
-    /** Ends its spare guests; VMs run on. */
+    /** Destroys the spare guests. VMs keep running. */
     @Override
     public void close() {
         spares.close();
@@ -567,7 +578,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return vms.resolve(vm);
     }
 
-    /** Something that may block and fail. */
+    /** A task that may block. */
     interface Work<T> {
         T get() throws IOException;
     }

@@ -3,12 +3,12 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.ClusterMessage;
 
 /**
- * A part of a VM's serial output.
+ * A part of a VM's serial log.
  *
- * @param data the bytes from the offset asked for
- * @param next the offset to ask for next
- * @param more whether there is more right now
- * @param error why there is nothing, empty when all is well
+ * @param data the bytes from the requested offset
+ * @param next the offset for the next request
+ * @param more whether more data is available now
+ * @param error the reason for a failure; empty on success
  */
 public record LogPart(byte[] data, long next, boolean more, String error) implements ClusterMessage {
     static LogPart failed(String error) {

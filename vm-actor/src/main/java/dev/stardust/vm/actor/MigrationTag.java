@@ -1,8 +1,9 @@
 package dev.stardust.vm.actor;
 
 /**
- * What a machine in a worker carries while it is part of a migration: which side it is on, and the attempt in a form
- * that only the migration module reads. It outlives the node process.
+ * Builds and parses the tag that marks a worker's machine as the source or target of a migration. The tag includes the
+ * attempt, in a format that only the migration module reads. The worker keeps the tag, so it survives a restart of the
+ * node.
  */
 public final class MigrationTag {
     private static final String OUTGOING = "out ";
@@ -10,12 +11,12 @@ public final class MigrationTag {
 
     private MigrationTag() {}
 
-    /** The tag of a source's machine. */
+    /** Returns the tag for the machine on the source host. */
     public static String outgoing(String attempt) {
         return OUTGOING + attempt;
     }
 
-    /** The tag of a target's machine. */
+    /** Returns the tag for the machine on the target host. */
     public static String incoming(String attempt) {
         return INCOMING + attempt;
     }
@@ -30,7 +31,7 @@ public final class MigrationTag {
         return tag.startsWith(INCOMING);
     }
 
-    /** The attempt in a tag of either kind. */
+    /** Returns the attempt from a tag of either kind. */
     public static String attempt(String tag) {
         return tag.substring(tag.indexOf(' ') + 1);
     }

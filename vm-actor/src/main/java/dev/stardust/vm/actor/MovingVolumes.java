@@ -18,16 +18,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A host's part for the volumes of VMs that migrate. The target begins with the lowest layer's manifest, and the workers bring all that was
- * written over that; the migration's commit says whose they are.
+ * Prepares and cleans up the volumes of migrating VMs on one host. The target creates each volume from the manifest of
+ * its lowest layer, and the workers transfer all later writes. The migration's commit decides which host owns the
+ * volumes.
  */
 public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
-    /** In the JSON of an offered VM, beside the fields of its spec. */
+    /** Extra fields in the JSON of a migration offer, next to those of the VM's spec. */
     private record Offer(Map<String, Origin> volumeOrigins) {}
 
     private record Origin(String manifest, long sizeBytes) {}
 
-    /** What the target is told of a VM. */
+    /** Returns the JSON that describes a VM and its volumes to the target host. */
     public CompletionStage<String> offered(ResolvedSpec vm) {
         if (vm.extras().volumes().isEmpty()) {
             return CompletableFuture.completedStage(Json.write(vm));
@@ -44,7 +45,7 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
         });
     }
 
-    /** Makes room for those of a VM that was offered so. */
+    /** Creates the volumes of an incoming VM from the offer. */
     public CompletionStage<?> arrives(VmRecord vm, String offer) {
         if (vm.spec().extras().volumes().isEmpty()) {
             return CompletableFuture.completedStage(null);
@@ -56,16 +57,16 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
                     for (VolumeMount volume : vm.spec().extras().volumes()) {
                         Origin origin = origins.get(volume.name());
                         if (origin == null || !isElsewhere(picture, volume)) {
-                            throw new IOException("volume " + volume.name() + " cannot move to this host");
+                            throw new IOException("cannot migrate volume " + volume.name() + " to this host");
                         }
-                        host.volumes().begin(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
+                        host.volumes().recreate(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
                     }
                     return null;
                 }))
                 .thenCompose(made -> stays(vm));
     }
 
-    /** A VM goes on here, maybe at a later epoch. */
+    /** Resumes volume replication for a VM that continues on this host, possibly with a later epoch. */
     public CompletionStage<?> stays(VmRecord vm) {
         return vm.spec().extras().volumes().isEmpty()
                 ? CompletableFuture.completedStage(null)
@@ -75,7 +76,10 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
                 });
     }
 
-    /** This host's copy of a VM is about to go: so do its volumes, if another host has them. */
+    /**
+     * Deletes the local copies of a VM's volumes that another host now owns. Call it before the VM's local copy is
+     * deleted.
+     */
     public CompletionStage<?> leaves(String vm) {
         return host.find(vm).thenCompose(record -> {
             List<VolumeMount> volumes =

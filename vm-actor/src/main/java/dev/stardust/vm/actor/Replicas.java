@@ -46,18 +46,22 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Keeps what guests flush to replicated volumes in the ring, and its name in the registry. The registry takes it only from the host and
- * epoch that the VM has: that is what keeps a VM of before from writing. For any thread.
+ * Replicates volumes: stores the writes that guests flush to replicated volumes in the cluster's chunk store, and
+ * records the latest batch in the cluster state. The cluster state accepts a batch only from the VM's current host and
+ * epoch, which fences off a stale copy of the VM. Thread-safe.
  */
 public final class Replicas implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
-    private static final long LOOK_MS = 1_000;
+    private static final long POLL_INTERVAL_MS = 1_000;
     private static final int THREADS = 2;
 
-    /** Batches become part of the base when they are so many, or so long: another host has to make them all. */
-    private static final int FOLD_BATCHES = 256;
+    /**
+     * Batches are merged into the base manifest at this count or total size, because a failover must replay all of
+     * them.
+     */
+    private static final int COMPACT_BATCHES = 256;
 
-    private static final long FOLD_BYTES = 64 << 20;
+    private static final long COMPACT_BYTES = 64 << 20;
 
     private final String self;
     private final Catalog catalog;
@@ -68,21 +72,21 @@ public final class Replicas implements AutoCloseable {
     private final ExecutorService threads = Executors.newCachedThreadPool(Daemons.named("replicas"));
     private final ScheduledExecutorService clock = Daemons.one("replicas-clock");
 
-    /** By their names, those that VMs here write to. */
-    private final Map<String, Shipment> volumes = new ConcurrentHashMap<>();
+    /** The replicated volumes that VMs on this host write to, by name. */
+    private final Map<String, Replication> volumes = new ConcurrentHashMap<>();
 
-    /** A volume and who writes to it. Its monitor is held while its files or its head change. */
-    private static final class Shipment {
+    /** The replication state of one volume. Its monitor is held while the volume's files or latest batch change. */
+    private static final class Replication {
         private final AtomicBoolean queued = new AtomicBoolean();
         private final AtomicBoolean folding = new AtomicBoolean();
         private VmRecord writer;
         private boolean failing;
 
-        /** Counts the starts of VMs with it: each begins another chain of batches. */
+        /** Counts VM starts with this volume. Each start begins a new chain of batches. */
         private int starts;
     }
 
-    /** @param temporary a folder for files in between */
+    /** @param temporary a directory for temporary files */
     public Replicas(String self, Catalog catalog, ChunkNode chunks, LocalVmHost host, BaseSaver saver, Path temporary) {
         this.self = self;
         this.catalog = catalog;
@@ -90,24 +94,24 @@ public final class Replicas implements AutoCloseable {
         this.host = host;
         this.saver = saver;
         this.temporary = temporary;
-        Daemons.every(clock, LOOK_MS, "copying volumes", this::look);
+        Daemons.every(clock, POLL_INTERVAL_MS, "replicating volumes", this::look);
     }
 
     private static Stream<VolumeMount> written(ResolvedSpec vm) {
         return vm.extras().volumes().stream().filter(volume -> !volume.readOnly());
     }
 
-    /** Goes on for a VM that has run on without its node. */
+    /** Resumes replication for a VM that is already running, for example after a restart of the node. */
     void resume(VmRecord vm) {
         written(vm.spec()).filter(volume -> volume.replicated() != null).forEach(volume -> {
-            Shipment shipment = volumes.computeIfAbsent(volume.name(), name -> new Shipment());
+            Replication shipment = volumes.computeIfAbsent(volume.name(), name -> new Replication());
             synchronized (shipment) {
                 shipment.writer = vm;
             }
         });
     }
 
-    /** Makes the volumes of a VM that is about to start and their copies alike. */
+    /** Synchronizes the volumes of a starting VM with their replicas. */
     CompletionStage<Void> prepare(VmRecord vm) {
         if (vm.spec().extras().volumes().isEmpty()) {
             return CompletableFuture.completedStage(null);
@@ -122,50 +126,51 @@ public final class Replicas implements AutoCloseable {
                 && catalog.now().find(Kind.REPLICAS, name).isEmpty()) {
             return;
         }
-        Shipment shipment = volumes.computeIfAbsent(name, none -> new Shipment());
+        Replication shipment = volumes.computeIfAbsent(name, none -> new Replication());
         synchronized (shipment) {
             shipment.writer = null;
             shipment.starts++;
-            bringHere(name);
+            restoreIfStale(name);
             if (volume.replicated() != null) {
-                // This host's copy may have what was never flushed, and the guest will build on that.
-                String base = done(saver.atVolume(
+                // The local volume may contain writes that were never flushed, and the guest will build on them.
+                String base = await(saver.atVolume(
                         new VolumeOrder(VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.content(), null), false));
-                done(write(vm, name, before -> ReplicaEntry.of(self, base)));
+                await(write(vm, name, before -> ReplicaEntry.of(self, base)));
                 shipment.writer = vm;
             } else if (!volume.readOnly()) {
-                done(forget(name));
+                await(forget(name));
             }
         }
     }
 
-    /** Makes a volume of its copy, if that is newer than what is here. Blocks. */
-    void bringHere(String volume) {
+    /** Rebuilds a volume from its replica, if the replica is newer than the local data. Blocks. */
+    void restoreIfStale(String volume) {
         if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
             return;
         }
-        ReplicaEntry copy = done(catalog.current()).find(Kind.REPLICAS, volume).orElse(null);
+        ReplicaEntry copy = await(catalog.current()).find(Kind.REPLICAS, volume).orElse(null);
         if (copy == null
                 || (copy.holder().equals(self) && Files.exists(host.volumes().folder(volume)))) {
             return;
         }
         WriterLease lease = chunks.store().lease();
         try (lease) {
-            String base = fold(copy);
+            String base = merge(copy);
             host.volumes().fill(new VolumeMount(volume, "", false, 0).now(base), true, chunks.tier());
-            done(rebase(volume, base));
+            await(rebase(volume, base));
         } catch (IOException e) {
-            throw new UncheckedIOException("volume " + volume + " cannot be made of its copy: " + e.getMessage(), e);
+            throw new UncheckedIOException(
+                    "cannot restore volume " + volume + " from its replica: " + e.getMessage(), e);
         }
     }
 
-    /** A volume at rest has that content now: so has its copy, if there is one. */
+    /** Sets the content of an unused volume's replica, if it has one. */
     CompletionStage<Void> rebase(String volume, String base) {
         if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
         return catalog.change(
-                "copying volume " + volume,
+                "replicating volume " + volume,
                 picture -> new Change<>(
                         List.of(picture.unchanged(Kind.VOLUMES, volume)),
                         picture.find(Kind.VOLUMES, volume)
@@ -179,16 +184,16 @@ public final class Replicas implements AutoCloseable {
                         null));
     }
 
-    /** A volume's copy is of no use any more. */
+    /** Deletes a volume's replica. */
     CompletionStage<Void> forget(String volume) {
         return rebase(volume, null);
     }
 
-    /** A worker may have written. Returns at once. */
+    /** Starts to replicate any new writes from the workers. Does not block. */
     public void look() {
         volumes.forEach((name, shipment) -> {
             if (Files.exists(outbox(name), LinkOption.NOFOLLOW_LINKS) && shipment.queued.compareAndSet(false, true)) {
-                threads.execute(() -> ship(name, shipment));
+                threads.execute(() -> replicate(name, shipment));
             }
         });
     }
@@ -197,8 +202,8 @@ public final class Replicas implements AutoCloseable {
         return host.volumes().folder(volume).resolve(Outbox.FILE);
     }
 
-    /** A batch that is shipped twice, after a crash, writes the same twice. */
-    private void ship(String volume, Shipment shipment) {
+    /** Sending a batch twice after a crash is harmless, because it repeats the same writes. */
+    private void replicate(String volume, Replication shipment) {
         synchronized (shipment) {
             shipment.queued.set(false);
             Path file = outbox(volume);
@@ -210,23 +215,23 @@ public final class Replicas implements AutoCloseable {
                 ReplicaEntry before = catalog.now().require(Kind.REPLICAS, "volume", volume);
                 long bytes = Files.size(file);
                 String batch = store(file, before.head());
-                ReplicaEntry after = done(write(shipment.writer, volume, now -> {
+                ReplicaEntry after = await(write(shipment.writer, volume, now -> {
                     if (now == null || !Objects.equals(now.head(), before.head())) {
-                        throw new ClusterException(ErrorCode.CONFLICT, "its copy has changed meanwhile");
+                        throw new ClusterException(ErrorCode.CONFLICT, "the replica was changed concurrently");
                     }
                     return now.plus(self, batch, bytes);
                 }));
                 Files.delete(file);
                 shipment.failing = false;
-                done(catalog.current());
-                if ((after.batches() >= FOLD_BATCHES || after.bytes() >= FOLD_BYTES)
+                await(catalog.current());
+                if ((after.batches() >= COMPACT_BATCHES || after.bytes() >= COMPACT_BYTES)
                         && shipment.folding.compareAndSet(false, true)) {
                     int starts = shipment.starts;
-                    threads.execute(() -> shorten(volume, shipment, starts, after));
+                    threads.execute(() -> compact(volume, shipment, starts, after));
                 }
             } catch (IOException | RuntimeException e) {
                 LOG.atLevel(shipment.failing ? Level.DEBUG : Level.WARN)
-                        .log("what was written to volume {} has no copy yet: {}", volume, Causes.text(e));
+                        .log("the latest writes to volume {} are not replicated yet: {}", volume, Causes.text(e));
                 shipment.failing = true;
             }
         }
@@ -241,13 +246,13 @@ public final class Replicas implements AutoCloseable {
         }
     }
 
-    private void shorten(String volume, Shipment shipment, int starts, ReplicaEntry earlier) {
+    private void compact(String volume, Replication shipment, int starts, ReplicaEntry earlier) {
         WriterLease lease = chunks.store().lease();
         try (lease) {
-            String folded = fold(earlier);
+            String folded = merge(earlier);
             synchronized (shipment) {
                 if (starts == shipment.starts) {
-                    done(write(
+                    await(write(
                             shipment.writer,
                             volume,
                             now -> now.base().equals(earlier.base()) && now.batches() >= earlier.batches()
@@ -256,14 +261,14 @@ public final class Replicas implements AutoCloseable {
                 }
             }
         } catch (IOException | RuntimeException e) {
-            LOG.warn("the copy of volume {} stays as long as it is: {}", volume, Causes.text(e));
+            LOG.warn("cannot compact the replica of volume {}: {}", volume, Causes.text(e));
         } finally {
             shipment.folding.set(false);
         }
     }
 
-    /** The manifest of a copy with all its batches. */
-    private String fold(ReplicaEntry copy) throws IOException {
+    /** Merges all batches of a replica into its base, and returns the resulting manifest. */
+    private String merge(ReplicaEntry copy) throws IOException {
         if (copy.batches() == 0) {
             return copy.base();
         }
@@ -273,7 +278,7 @@ public final class Replicas implements AutoCloseable {
         Path delta = Files.createDirectories(temporary).resolve("fold-" + UUID.randomUUID());
         try (DeltaVolume disk = DeltaVolume.open(delta, ManifestVolume.of(base, ring), root)) {
             for (Map.Entry<ChunkId, WriteBatch> batch : copy.chain(ring)) {
-                done(ring.bring(batch.getValue().chunks()));
+                await(ring.bring(batch.getValue().chunks()));
                 batch.getValue().replay(ring, disk);
             }
             ChunkId folded = ManifestStore.write(Sealer.seal(base, disk, ring, THREADS), ring);
@@ -286,12 +291,12 @@ public final class Replicas implements AutoCloseable {
 
     private CompletionStage<ReplicaEntry> write(VmRecord writer, String volume, UnaryOperator<ReplicaEntry> next) {
         return catalog.change(
-                "copying volume " + volume,
+                "replicating volume " + volume,
                 picture ->
                         ReplicaEntry.change(picture, volume, writer.name(), new Placement(self, writer.epoch()), next));
     }
 
-    private static <T> T done(CompletionStage<T> stage) {
+    private static <T> T await(CompletionStage<T> stage) {
         return stage.toCompletableFuture().join();
     }
 

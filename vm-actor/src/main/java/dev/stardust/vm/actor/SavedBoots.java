@@ -24,19 +24,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Linux guests as they were when their agent first answered, with nothing of their VMs' own done yet. Whoever starts the same goes on
- * from there, on any host. It only makes starts faster: whatever goes wrong here, VMs boot. For any thread.
+ * Cached boots: snapshots of Linux guests, taken when the guest agent first responds and before any VM-specific setup.
+ * A later VM with the same configuration resumes from the snapshot instead of booting, on any host. This is only an
+ * optimization: after any failure the VM boots normally. Thread-safe.
  */
 public final class SavedBoots {
     private static final Logger LOG = LoggerFactory.getLogger(SavedBoots.class);
 
-    /** The oldest give way. */
-    private static final int MOST = 64;
+    /** Beyond this number, the oldest cached boots are evicted. */
+    private static final int MAX_ENTRIES = 64;
 
     private final Catalog catalog;
     private final boolean used;
 
-    /** Those that are about to boot, by VM. */
+    /** The VMs whose boot is to be cached, by name. */
     private final Map<String, Booting> booting = new ConcurrentHashMap<>();
 
     private BaseSaver saver;
@@ -45,9 +46,9 @@ public final class SavedBoots {
     private record Booting(String key, VmRecord record) {}
 
     /**
-     * Those that the cluster has.
+     * Opens the cluster's cached boots.
      *
-     * @param used whether VMs of this host go on from there
+     * @param used whether the VMs of this host use cached boots
      */
     public SavedBoots(Catalog catalog, boolean used) {
         this.catalog = catalog;
@@ -55,10 +56,10 @@ public final class SavedBoots {
     }
 
     /**
-     * From now on first starts are kept.
+     * Enables saving new cached boots.
      *
-     * @param with keeps them
-     * @param found finds a machine in the workers
+     * @param with takes the snapshots
+     * @param found finds a VM's machine in the worker processes
      */
     public void keep(BaseSaver with, Function<String, Optional<RemoteMachine>> found) {
         saver = with;
@@ -66,17 +67,17 @@ public final class SavedBoots {
     }
 
     /**
-     * The VM as it is to start: from where another like it came to, if one did.
+     * Returns the record to start the VM with, which resumes from a cached boot if one matches.
      *
-     * @param like tells which are; empty if none is
+     * @param like the VM's boot key; empty if its boot cannot be shared
      */
     VmRecord begin(Optional<String> like, VmRecord cold) {
         Optional<String> key = like.filter(known -> used && mayShareBoot(catalog.now(), cold.name()));
-        booting.remove(cold.name()); // Whatever was to come of its starts before.
+        booting.remove(cold.name()); // Drop any entry from an earlier start.
         Optional<SnapshotEntry> known = key.flatMap(this::known);
         if (known.isPresent()) {
-            LOG.info("VM {} is spared its boot", cold.name());
-            return cold.madeOf(cold.spec().booted(key.get(), known.get().spec()));
+            LOG.info("VM {} resumes from a cached boot", cold.name());
+            return cold.withSpec(cold.spec().booted(key.get(), known.get().spec()));
         }
         key.ifPresent(first -> booting.put(cold.name(), new Booting(first, cold)));
         return cold;
@@ -92,36 +93,36 @@ public final class SavedBoots {
             Picture picture = catalog.now();
             return picture.keepsMemory().isPresent() ? Optional.empty() : picture.find(Kind.BOOTS, key);
         } catch (RuntimeException e) {
-            LOG.info("no boot is spared: {}", Causes.text(e));
+            LOG.info("cannot look up cached boots: {}", Causes.text(e));
             return Optional.empty();
         }
     }
 
-    /** Whether a VM is removed as soon as it ends. */
-    boolean passes(String vm) {
+    /** Returns whether the VM is removed when it exits (--rm). */
+    boolean isAutoRemoved(String vm) {
         return catalog.now()
                 .find(Kind.VMS, vm)
                 .filter(entry -> entry.passing() != null)
                 .isPresent();
     }
 
-    /** A VM is gone from this host: another of its name is another. */
+    /** Forgets a VM that has left this host, so that a new VM with its name is not mistaken for it. */
     void gone(String vm) {
         booting.remove(vm);
     }
 
-    /** A VM could not go on from there: others need not try. */
+    /** Deletes a cached boot that a VM failed to resume from, so that other VMs do not try it. */
     void forget(ResolvedSpec begun) {
         var unused = catalog.change(
-                "forgetting a boot",
+                "deleting a cached boot",
                 picture -> new Change<>(List.of(), List.of(Kind.BOOTS.delete(begun.bootKey())), null));
     }
 
-    /** The agent in a guest answers for the first time. Ends when the guest may be told what to do. */
-    CompletionStage<Void> ready(String vm) {
+    /** Caches the boot, if needed, when a guest agent first responds. Completes when the guest may be set up. */
+    CompletionStage<Void> agentResponded(String vm) {
         Booting first = booting.remove(vm);
         Optional<RemoteMachine> machine = first == null || saver == null ? Optional.empty() : machines.apply(vm);
-        // Who keeps it already waits for what comes after this.
+        // A snapshot that is already in progress may be waiting for the setup that follows this call.
         if (machine.isEmpty() || known(first.key()).isPresent() || saver.isBusy(vm)) {
             return CompletableFuture.completedFuture(null);
         }
@@ -135,7 +136,7 @@ public final class SavedBoots {
                 .whenComplete((done, failure) -> {
                     goesOn.complete(null);
                     if (failure != null) {
-                        LOG.info("the boot of VM {} is not kept: {}", vm, Causes.text(failure));
+                        LOG.info("cannot cache the boot of VM {}: {}", vm, Causes.text(failure));
                     }
                 });
         return goesOn;
@@ -145,16 +146,16 @@ public final class SavedBoots {
         if (!saved.error().isEmpty()) {
             return CompletableFuture.failedFuture(new IllegalStateException(saved.error()));
         }
-        // What it is made of is each VM's own: a boot has what all of them share.
+        // A cached boot keeps only the part of the spec that its VMs share.
         ResolvedSpec shared = saved.spec().bootAlone();
         SnapshotEntry entry =
                 new SnapshotEntry(shared, Instant.now().toString(), null, null, saved.storedBytes(), saved.pausedUs());
-        return catalog.change("keeping a boot", picture -> {
+        return catalog.change("saving a cached boot", picture -> {
             List<Op> then = new ArrayList<>(List.of(Kind.BOOTS.put(key, entry)));
             Map<String, SnapshotEntry> all = picture.all(Kind.BOOTS);
             all.entrySet().stream()
                     .sorted(Comparator.comparing(boot -> boot.getValue().made()))
-                    .limit(Math.max(0, all.size() + 1 - MOST))
+                    .limit(Math.max(0, all.size() + 1 - MAX_ENTRIES))
                     .forEach(old -> then.add(Kind.BOOTS.delete(old.getKey())));
             return new Change<>(List.of(picture.unchanged(Kind.BOOTS, key)), then, null);
         });

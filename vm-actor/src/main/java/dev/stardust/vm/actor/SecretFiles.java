@@ -8,29 +8,29 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** The files of this host that a VM's command gets as its secrets. */
+/** Reads the files on the host that are passed to a VM's main command as secrets. */
 final class SecretFiles {
-    /** Together with the command they go into one frame of the agent's protocol. */
+    /** The secrets and the command must fit in one frame of the agent protocol. */
     private static final int MAX_BYTES = 32 << 10;
 
     private SecretFiles() {}
 
-    /** Reads them all; what cannot be read is named. */
+    /** Reads all secrets. A failure names the secret that cannot be read. */
     static Map<String, byte[]> read(Workload workload) {
         Map<String, byte[]> secrets = new LinkedHashMap<>();
         int room = MAX_BYTES;
         for (Map.Entry<String, String> secret : workload.secrets().entrySet()) {
             Path file = Path.of(secret.getValue());
-            String what = "the secret " + secret.getKey() + " (" + file + ")";
+            String what = "secret " + secret.getKey() + " (" + file + ")";
             try {
                 if (Files.size(file) > room) {
-                    throw new IOException("all secrets of a VM may have " + MAX_BYTES + " bytes");
+                    throw new IOException("the secrets of a VM are limited to " + MAX_BYTES + " bytes in total");
                 }
                 byte[] bytes = Files.readAllBytes(file);
                 room -= bytes.length;
                 secrets.put(secret.getKey(), bytes);
             } catch (IOException e) {
-                throw new UncheckedIOException(what + " cannot be read on this host: " + e.getMessage(), e);
+                throw new UncheckedIOException("cannot read " + what + " on this host: " + e.getMessage(), e);
             }
         }
         return secrets;

@@ -13,27 +13,27 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/** Reads what guests wrote to their serial ports: the files that workers append to. */
+/** Reads the serial logs of this host's VMs: the files to which workers append each guest's serial output. */
 public final class SerialLogs {
     static final String FILE = "serial.log";
 
-    /** Fits an Artery frame with room to spare. */
+    /** Small enough for one cluster message (an Artery frame). */
     private static final int MAX_PART_BYTES = 64 << 10;
 
     private final Path vmsDir;
     private final Executor blocking;
 
     /**
-     * Logs below a host's folder of VMs.
+     * Creates a reader for the VMs under {@code vmsDir}.
      *
-     * @param blocking where files may be read
+     * @param blocking executor for file I/O
      */
     public SerialLogs(Path vmsDir, Executor blocking) {
         this.vmsDir = vmsDir;
         this.blocking = blocking;
     }
 
-    /** At most 64 KiB from {@code offset}; an offset behind the end, as after a rotation, begins anew at the start. */
+    /** Reads up to 64 KiB from {@code offset}. An offset past the end, as after a rotation, reads from the start. */
     public CompletionStage<LogPart> read(String vm, long offset) {
         return CompletableFuture.supplyAsync(() -> part(file(vm), offset), blocking);
     }
@@ -49,16 +49,16 @@ public final class SerialLogs {
                         return offset.isPresent()
                                 ? new LogPart(new byte[0], offset.getAsLong(), false, "")
                                 : LogPart.failed("the log of VM " + vm
-                                        + " has no times, because an older version wrote it. Omit --since, or run 'stardust restart "
+                                        + " has no timestamps, because an older version wrote it. Omit --since, or run 'stardust restart "
                                         + vm + "'");
                     } catch (IOException e) {
-                        return LogPart.failed("cannot read the times of the log of VM " + vm + ": " + e.getMessage());
+                        return LogPart.failed("cannot read the log timestamps of VM " + vm + ": " + e.getMessage());
                     }
                 },
                 blocking);
     }
 
-    /** The log's file. */
+    /** Returns the path of a VM's serial log. */
     public Path file(String vm) {
         return vmsDir.resolve(vm).resolve(FILE);
     }

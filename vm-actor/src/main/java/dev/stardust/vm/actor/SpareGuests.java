@@ -16,36 +16,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Emulated guests that wait for the next {@code run --rm}. A new QEMU spends most of a second on translating what Linux does for its first
- * command; so when such a VM goes, another guest goes on from the same saved boot, does that once for nobody, and stands still. The next
- * VM of that kind gets its machine and its folder. It only makes starts faster: whatever goes wrong here, VMs start as ever. For any thread.
+ * A pool of pre-warmed, paused guests that speeds up {@code run --rm} under emulation. A new QEMU process spends most
+ * of a second translating the code that Linux runs for its first command. So when such a VM is removed, a spare guest
+ * resumes from the same cached boot, runs a dummy command and pauses. The next matching VM takes over its machine and
+ * its directory. After any failure the VM starts normally. Thread-safe.
  *
- * @param <M> a machine
+ * @param <M> the machine type
  */
 final class SpareGuests<M> implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SpareGuests.class);
 
-    /** Of their names. */
+    /** The name prefix of spare guests. */
     static final String PREFIX = "spare-";
 
-    /** The scheduler does not count their memory. */
-    private static final int MOST = 2;
+    /** Kept small, because the scheduler does not account for the memory of spare guests. */
+    private static final int MAX_SPARES = 2;
 
-    private static final long LIFE_MIN = 10;
+    private static final long MAX_IDLE_MIN = 10;
     private static final long END_MS = 5_000;
 
-    /** What is done with their machines. */
+    /** The operations on the machines of spare guests. */
     interface Machines<M> {
-        /** One that has gone through a start, and stands still. */
+        /** Creates a machine, warms it up and pauses it. */
         CompletionStage<M> prepare(ResolvedSpec spare);
 
-        /** Has it run as that VM. */
+        /** Resumes the machine as that VM. */
         CompletionStage<M> handOver(String spare, M machine, VmRecord vm);
 
-        /** Removes what a VM has got by a hand-over that failed. */
-        CompletionStage<Void> takeBack(String vm);
+        /** Undoes a failed handover to a VM. */
+        CompletionStage<Void> undoHandOver(String vm);
 
-        /** Removes one, or what there is of it. */
+        /** Destroys a spare guest, even a partly created one. */
         CompletionStage<Void> end(String spare);
     }
 
@@ -53,35 +54,38 @@ final class SpareGuests<M> implements AutoCloseable {
     private final Executor afterLife;
 
     // Guarded by this.
-    private final Map<Sort, Spare<M>> waiting = new LinkedHashMap<>();
+    private final Map<Key, Spare<M>> waiting = new LinkedHashMap<>();
     private final Map<String, ResolvedSpec> served = new HashMap<>();
     private boolean closed;
 
-    /** VMs of the same have the same machine. The saved boot says most of that. */
-    private record Sort(String memory, String state, List<ResolvedSpec.Disk> disks, List<ResolvedSpec.Nic> networks) {
-        static Sort of(ResolvedSpec vm) {
-            return new Sort(vm.memory(), vm.state(), vm.disks(), vm.networks());
+    /** VMs with equal keys have interchangeable machines. The cached boot determines most of the key. */
+    private record Key(String memory, String state, List<ResolvedSpec.Disk> disks, List<ResolvedSpec.Nic> networks) {
+        static Key of(ResolvedSpec vm) {
+            return new Key(vm.memory(), vm.state(), vm.disks(), vm.networks());
         }
     }
 
     private record Spare<M>(String name, CompletableFuture<M> machine) {}
 
     SpareGuests(Machines<M> machines) {
-        this(machines, CompletableFuture.delayedExecutor(LIFE_MIN, TimeUnit.MINUTES));
+        this(machines, CompletableFuture.delayedExecutor(MAX_IDLE_MIN, TimeUnit.MINUTES));
     }
 
-    /** @param afterLife runs what it is given when a guest has waited for long enough */
+    /** @param afterLife runs a task when a spare guest's idle time has expired */
     SpareGuests(Machines<M> machines, Executor afterLife) {
         this.machines = machines;
         this.afterLife = afterLife;
     }
 
-    /** The running machine for a VM that goes on from a saved boot and has nothing else of its own, if one waits or soon will. */
+    /**
+     * Hands a matching spare guest to a VM and returns its running machine, or empty if none is ready or being
+     * prepared. The VM must resume from a cached boot and need no resources of its own.
+     */
     CompletionStage<Optional<M>> take(VmRecord vm) {
         Spare<M> spare;
         synchronized (this) {
             served.put(vm.name(), vm.spec());
-            spare = waiting.remove(Sort.of(vm.spec()));
+            spare = waiting.remove(Key.of(vm.spec()));
         }
         if (spare == null) {
             return CompletableFuture.completedStage(Optional.empty());
@@ -90,34 +94,34 @@ final class SpareGuests<M> implements AutoCloseable {
                 .thenCompose(machine -> machines.handOver(spare.name(), machine, vm))
                 .thenApply(Optional::of)
                 .exceptionallyCompose(failure -> {
-                    LOG.info("VM {} gets no spare guest: {}", vm.name(), Causes.text(failure));
+                    LOG.info("cannot use a pre-warmed spare guest for VM {}: {}", vm.name(), Causes.text(failure));
                     return end(spare)
-                            .thenCompose(ended -> machines.takeBack(vm.name()))
+                            .thenCompose(ended -> machines.undoHandOver(vm.name()))
                             .thenApply(cleared -> Optional.empty());
                 });
     }
 
-    /** A VM has left this host; if it could have had a spare guest, the next one will. */
-    synchronized void gone(String vm) {
+    /** Notes that a VM has left this host. If it was eligible for a spare guest, prepares one for the next such VM. */
+    synchronized void vmRemoved(String vm) {
         ResolvedSpec like = served.remove(vm);
-        if (like == null || closed || waiting.containsKey(Sort.of(like))) {
+        if (like == null || closed || waiting.containsKey(Key.of(like))) {
             return;
         }
-        if (waiting.size() == MOST) {
+        if (waiting.size() == MAX_SPARES) {
             var unused = end(waiting.remove(waiting.keySet().iterator().next()));
         }
         String name = PREFIX + UUID.randomUUID().toString().substring(24);
         Spare<M> spare = new Spare<>(name, machines.prepare(like.named(name)).toCompletableFuture());
-        waiting.put(Sort.of(like), spare);
-        afterLife.execute(() -> drop(Sort.of(like), spare));
+        waiting.put(Key.of(like), spare);
+        afterLife.execute(() -> drop(Key.of(like), spare));
         var unused = spare.machine().exceptionally(failure -> {
-            LOG.info("no spare guest like VM {}: {}", vm, Causes.text(failure));
-            drop(Sort.of(like), spare);
+            LOG.info("cannot prepare a pre-warmed spare guest for VMs like {}: {}", vm, Causes.text(failure));
+            drop(Key.of(like), spare);
             return null;
         });
     }
 
-    private synchronized void drop(Sort sort, Spare<M> spare) {
+    private synchronized void drop(Key sort, Spare<M> spare) {
         if (waiting.remove(sort, spare)) {
             var unused = end(spare);
         }
@@ -128,12 +132,12 @@ final class SpareGuests<M> implements AutoCloseable {
                 .handle((machine, failure) -> spare.name())
                 .thenCompose(machines::end)
                 .exceptionally(failure -> {
-                    LOG.warn("files of {} are left: {}", spare.name(), Causes.text(failure));
+                    LOG.warn("cannot delete the files of spare guest {}: {}", spare.name(), Causes.text(failure));
                     return null;
                 });
     }
 
-    /** Ends all that wait; the next node ends what is left of them. */
+    /** Destroys all waiting spare guests. The next node process cleans up any that remain. */
     @Override
     public void close() {
         CompletableFuture<?>[] ends;

@@ -7,23 +7,26 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The links by which the workers of spare guests go on finding the folders that VMs have taken over. For any thread; all blocks. */
+/**
+ * Manages the symbolic links from a spare guest's former directory to the directory of the VM that took it over. The
+ * worker still uses the old path. Thread-safe; methods block.
+ */
 final class SpareLinks {
     private final Path vms;
 
-    /** By the names of the VMs. */
+    /** Keyed by VM name. */
     private final Map<String, Path> links = new ConcurrentHashMap<>();
 
     SpareLinks(Path vms) {
         this.vms = vms;
     }
 
-    /** Has the place of a spare guest's folder lead to a VM's. */
+    /** Links a spare guest's former path to a VM's directory. */
     void add(String spare, String vm) throws IOException {
         links.put(vm, Files.createSymbolicLink(vms.resolve(spare), Path.of(vm)));
     }
 
-    /** Removes the link to a VM's folder, if there is one. */
+    /** Removes the link to a VM's directory, if there is one. */
     void remove(String vm) throws IOException {
         Path link = links.remove(vm);
         if (link != null) {
@@ -31,8 +34,8 @@ final class SpareLinks {
         }
     }
 
-    /** Finds those that an earlier node has made, and removes the ones to folders that are gone. */
-    void takeStock() throws IOException {
+    /** Loads the links that an earlier node process created, and deletes the dangling ones. */
+    void load() throws IOException {
         try (DirectoryStream<Path> all =
                 Files.newDirectoryStream(Files.createDirectories(vms), SpareGuests.PREFIX + "*")) {
             for (Path link : all) {

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/** Makes the machines of {@link SpareGuests} on this host, hands them over and ends them. */
+/** Creates, hands over and destroys the machines of {@link SpareGuests} on this host. */
 final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
     private final LocalVmHost host;
     private final Workers workers;
@@ -32,9 +32,9 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
         Path folder = host.folder(spec.name());
         return host.get(() -> Files.createDirectories(folder))
                 .thenCompose(made -> host.restored(VmRecord.of(spec.name(), spec, 0, VmState.STARTING, "")))
-                .thenCompose(machine -> DryRun.in(folder, spec, blocking)
-                        // A guest that has been somebody takes other ways than one that has not.
-                        .thenCompose(once -> DryRun.in(folder, spec, blocking))
+                .thenCompose(machine -> GuestWarmUp.run(folder, spec, blocking)
+                        // A guest that already has an identity runs different code, so warm up twice.
+                        .thenCompose(once -> GuestWarmUp.run(folder, spec, blocking))
                         .thenCompose(done -> machine.pause())
                         .thenApply(paused -> machine));
     }
@@ -46,12 +46,15 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
                 .thenCompose(renamed -> renamed.resume().thenApply(runs -> renamed));
     }
 
-    /** The folder itself becomes the VM's, since QEMU is confined to it. Its worker goes on finding it by a link. */
+    /**
+     * Renames the directory instead of moving its files, because QEMU is confined to it. The worker finds it through a
+     * link.
+     */
     private Path giveFolder(String spare, ResolvedSpec vm) throws IOException {
-        host.requireMemoryFile(vm); // Nothing has kept it while no VM went on from it.
+        host.requireMemoryFile(vm); // The memory file may have been evicted while no VM used it.
         Path from = host.folder(spare);
         Path to = host.folder(vm.name());
-        // Takes the place of an empty folder, and of no other.
+        // The move replaces only an empty directory.
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
         links.add(spare, vm.name());
         disks.takeOver(vm, to);
@@ -60,16 +63,16 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
     }
 
     @Override
-    public CompletionStage<Void> takeBack(String vm) {
-        return destroy(vm).thenCompose(ended -> host.unmake(vm, false, true));
+    public CompletionStage<Void> undoHandOver(String vm) {
+        return destroyMachine(vm).thenCompose(ended -> host.unmake(vm, false, true));
     }
 
     @Override
     public CompletionStage<Void> end(String spare) {
-        return destroy(spare).thenCompose(ended -> host.delete(spare));
+        return destroyMachine(spare).thenCompose(ended -> host.delete(spare));
     }
 
-    private CompletionStage<Void> destroy(String name) {
+    private CompletionStage<Void> destroyMachine(String name) {
         return workers.machine(name)
                 .map(machine -> machine.destroy().exceptionally(gone -> null))
                 .orElseGet(() -> CompletableFuture.completedStage(null));

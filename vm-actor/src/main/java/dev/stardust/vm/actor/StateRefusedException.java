@@ -2,7 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 
-/** A machine of this host cannot take a saved state; nothing is wrong with the rest. */
+/** Thrown when a machine on this host cannot load a saved state. The VM can still boot from its disks. */
 final class StateRefusedException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -12,7 +12,7 @@ public record StopCause(Kind kind, String text) {
 
     /** A stop that is the first half of a restart. */
     public static final StopCause RECONFIGURATION =
-            new StopCause(Kind.RESTART, "it restarts for a deployment, restore or reset");
+            new StopCause(Kind.RESTART, "restarting for a deployment, restore or reset");
 
     /** Ordered by how long the stop lasts. A later stop replaces the cause only if it lasts longer. */
     public enum Kind {

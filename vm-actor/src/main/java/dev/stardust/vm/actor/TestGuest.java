@@ -7,18 +7,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
-/** The built-in guest, which was built from source into the class path, as a file that a machine can load. */
+/** Extracts the built-in test guest, a tiny kernel on the class path, to a file that a VM can boot. */
 public final class TestGuest {
     private static final String RESOURCE = "/dev/stardust/hypervisor/guest/test-guest.elf";
 
     private TestGuest() {}
 
-    /** Writes it into the folder unless the same is there already; returns the file. */
+    /** Writes the test guest into the directory, unless an identical file is there, and returns its path. */
     public static synchronized Path extract(Path folder) throws IOException {
         byte[] guest;
         try (InputStream in = TestGuest.class.getResourceAsStream(RESOURCE)) {
             if (in == null) {
-                throw new FileNotFoundException("the test guest was not built: run ./stardust build");
+                throw new FileNotFoundException("the test guest has not been built. Run './stardust build'");
             }
             guest = in.readAllBytes();
         }

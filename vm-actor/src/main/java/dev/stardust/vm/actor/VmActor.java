@@ -4,18 +4,18 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
 import dev.stardust.vm.actor.VmCommand.Deleted;
-import dev.stardust.vm.actor.VmCommand.GuestIs;
-import dev.stardust.vm.actor.VmCommand.Happened;
-import dev.stardust.vm.actor.VmCommand.MachineTold;
-import dev.stardust.vm.actor.VmCommand.NotShutDown;
-import dev.stardust.vm.actor.VmCommand.Reseat;
-import dev.stardust.vm.actor.VmCommand.Revive;
+import dev.stardust.vm.actor.VmCommand.GracePeriodExpired;
+import dev.stardust.vm.actor.VmCommand.GuestChanged;
+import dev.stardust.vm.actor.VmCommand.MachineReport;
+import dev.stardust.vm.actor.VmCommand.Outcome;
+import dev.stardust.vm.actor.VmCommand.ReplaceRecord;
+import dev.stardust.vm.actor.VmCommand.RestartDue;
+import dev.stardust.vm.actor.VmCommand.RestoreFailed;
 import dev.stardust.vm.actor.VmCommand.RunAs;
-import dev.stardust.vm.actor.VmCommand.RunsFor;
-import dev.stardust.vm.actor.VmCommand.ShutDownLasts;
 import dev.stardust.vm.actor.VmCommand.ShutDownRefused;
-import dev.stardust.vm.actor.VmCommand.StayDown;
-import dev.stardust.vm.actor.VmCommand.Unrestored;
+import dev.stardust.vm.actor.VmCommand.ShutdownIgnored;
+import dev.stardust.vm.actor.VmCommand.ShutdownRequested;
+import dev.stardust.vm.actor.VmCommand.Uptime;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -31,18 +31,19 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * One VM on one host: a thin shell around {@link VmLifecycle}. It lets the host do what a transition needs and tells
- * {@link HostActor} each new state. Machines outlive it: it ends without a word to them when its node ends.
+ * The actor for one VM on one host. It applies the transitions of {@link VmLifecycle}, has the {@link VmHost} do the
+ * work for each, and reports every new state to {@link HostActor}. When the node shuts down, the actor stops but the VM
+ * keeps running.
  */
 final class VmActor extends AbstractBehavior<VmCommand> {
-    /** What a guest may take to write its disks and to end. */
+    /** How long a guest may take to flush its disks and power off. */
     private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
 
-    private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
-    private static final Duration HEEDED_WITHIN = Duration.ofMinutes(5);
+    private static final Duration RESTART_RETRY = Duration.ofSeconds(1);
+    private static final Duration SHUTDOWN_REQUEST_TIMEOUT = Duration.ofMinutes(5);
 
     private final VmHost host;
-    private final VmRevival revival;
+    private final RestartTracker restarts;
     private final ActorRef<HostActor.Command> parent;
     private VmRecord record;
     private ResolvedSpec previous; // The spec before the last change.
@@ -50,38 +51,38 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private long sinceMs = System.currentTimeMillis();
     private RemoteMachine machine;
 
-    /** The end of the machine, once it is asked for. */
+    /** The destruction of the machine; null until it is requested. */
     private CompletionStage<Void> ending;
 
-    /** What was told of a machine whose start is not answered yet: a guest may be over before that. */
-    private MachineTold toldEarly;
+    /** A machine status that arrived before the start completed. A guest can exit that quickly. */
+    private MachineReport earlyReport;
 
-    /** Ends when all that was to be written down is. */
+    /** Completes when all pending writes of the record have finished. */
     private CompletionStage<Void> written = CompletableFuture.completedFuture(null);
 
-    /** Ends when a machine before is gone, and all else that is in the way of a start. */
+    /** Completes when the previous machine, and anything else that blocks a start, is gone. */
     private CompletionStage<Void> released = CompletableFuture.completedFuture(null);
 
-    /** Counts its starts. */
+    /** Counts the VM's starts, so that late messages from an earlier run can be ignored. */
     private int life;
 
-    /** Whether its disks may have been written to: saved memory fits them no more. */
+    /** Whether the disks may have been written to, in which case saved memory no longer matches them. */
     private boolean ran;
 
-    /** Whether its volumes are to begin with what its spec says. */
+    /** Whether the next start resets the volumes to the content in the spec. */
     private boolean refills;
 
-    /** Whether it is not to be spared its boot. */
+    /** Whether this start must not use a cached boot. */
     private boolean boots;
 
-    /** What its user should know of how it was started. */
+    /** A note for the user on how the VM was started. */
     private String note = "";
 
-    /** Whether it is to go as soon as it is no longer being started. */
+    /** Whether to remove the VM as soon as its start has finished. */
     private boolean removed;
 
-    /** What it runs as next, once it is at rest. */
-    private RunAs afterwards;
+    /** The request to apply once the VM has stopped. */
+    private RunAs pendingChange;
 
     private Consumer<VmReply> waiting = reply -> {};
 
@@ -94,7 +95,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             RemoteMachine machine) {
         super(context);
         this.host = host;
-        this.revival = new VmRevival(host.care());
+        this.restarts = new RestartTracker(host.care());
         this.parent = parent;
         this.record = record;
         this.previous = record.spec();
@@ -102,29 +103,31 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         this.machine = machine;
     }
 
-    /** A new VM: saved, booted, run. */
+    /** Creates the actor of a new VM, which it records and starts. */
     static Behavior<VmCommand> start(
             VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, Consumer<VmReply> reply) {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, VmState.STARTING, null);
             actor.waiting = reply;
-            actor.tell();
+            actor.publish();
             actor.boot();
             return actor;
         });
     }
 
-    /** A VM that is here already: found by a restarted node, at rest, or coming in. */
+    /**
+     * Creates the actor of an existing VM: one that a restarted node found, a stopped one, or an incoming migration.
+     */
     static Behavior<VmCommand> resume(
             VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, VmState state, RemoteMachine machine) {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, state, machine);
             actor.ran = true;
-            actor.tell();
-            actor.expectRevival();
+            actor.publish();
+            actor.scheduleRestart();
             if (machine != null) {
                 context.pipeToSelf(
-                        machine.status(), (status, failure) -> new RunsFor(failure == null ? status.uptimeMs() : 0));
+                        machine.status(), (status, failure) -> new Uptime(failure == null ? status.uptimeMs() : 0));
             }
             return actor;
         });
@@ -135,114 +138,118 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         return newReceiveBuilder()
                 .onMessage(Apply.class, this::onApply)
                 .onMessage(RunAs.class, this::onRunAs)
-                .onMessage(MachineTold.class, this::onMachineTold)
-                .onMessage(Reseat.class, this::onReseat)
+                .onMessage(MachineReport.class, this::onMachineReport)
+                .onMessage(ReplaceRecord.class, this::onReplaceRecord)
                 .onMessage(Booted.class, this::onBooted)
-                .onMessage(ShutDownLasts.class, this::onShutDownLasts)
-                .onMessage(Happened.class, m -> m.life() == life ? apply(m.event(), reply -> {}) : this)
-                .onMessage(Unrestored.class, this::onUnrestored)
+                .onMessage(GracePeriodExpired.class, this::onGracePeriodExpired)
+                .onMessage(Outcome.class, m -> m.life() == life ? apply(m.event(), reply -> {}) : this)
+                .onMessage(RestoreFailed.class, this::onRestoreFailed)
                 .onMessage(VmCommand.NotResized.class, m -> state == VmState.STARTING ? onNotResized(m) : this)
                 .onMessage(Deleted.class, this::onDeleted)
-                .onMessage(RunsFor.class, this::onRunsFor)
-                .onMessage(StayDown.class, this::onStayDown)
-                .onMessage(NotShutDown.class, m -> m.life() == life && state.works() ? stayUp() : this)
-                .onMessage(ShutDownRefused.class, m -> state.works() && revival.shutdownRefused() ? stayUp() : this)
-                .onMessage(GuestIs.class, this::onGuestIs)
-                .onMessage(Revive.class, this::onRevive)
+                .onMessage(Uptime.class, this::onUptime)
+                .onMessage(ShutdownRequested.class, this::onShutdownRequested)
+                .onMessage(ShutdownIgnored.class, m -> m.life() == life && state.isActive() ? withdrawStop() : this)
+                .onMessage(
+                        ShutDownRefused.class,
+                        m -> state.isActive() && restarts.shutdownRefused() ? withdrawStop() : this)
+                .onMessage(GuestChanged.class, this::onGuestChanged)
+                .onMessage(RestartDue.class, this::onRestartDue)
                 .build();
     }
 
-    private Behavior<VmCommand> onStayDown(StayDown m) {
+    private Behavior<VmCommand> onShutdownRequested(ShutdownRequested m) {
         getContext()
                 .scheduleOnce(
-                        HEEDED_WITHIN.plusSeconds(
+                        SHUTDOWN_REQUEST_TIMEOUT.plusSeconds(
                                 Math.max(m.patienceS(), record.spec().patienceS())),
                         getContext().getSelf(),
-                        new NotShutDown(life));
-        return update(revival.shutdownRequested(record, m.cause()));
+                        new ShutdownIgnored(life));
+        return update(restarts.shutdownRequested(record, m.cause()));
     }
 
-    private Behavior<VmCommand> stayUp() {
-        return record.stoppedIn() == null ? this : update(revival.keptRunning(record));
+    private Behavior<VmCommand> withdrawStop() {
+        return record.stoppedIn() == null ? this : update(restarts.keptRunning(record));
     }
 
     private Behavior<VmCommand> update(VmRecord changed) {
         record = changed;
-        tell();
+        publish();
         saveThen(() -> {});
         return this;
     }
 
-    private Behavior<VmCommand> onGuestIs(GuestIs m) {
+    private Behavior<VmCommand> onGuestChanged(GuestChanged m) {
         if (m.view().ready()) {
-            revival.guestAnswers();
+            restarts.guestAnswers();
         }
-        return m.view().health().equals(GuestCare.UNHEALTHY) && state == VmState.RUNNING && revival.mindsHealth(record)
+        return m.view().health().equals(AgentSupervisor.UNHEALTHY)
+                        && state == VmState.RUNNING
+                        && restarts.stopsWhenUnhealthy(record)
                 ? apply(new VmEvent.CommandEnded("its health check failed", 1), reply -> {})
                 : this;
     }
 
-    private void expectRevival() {
+    private void scheduleRestart() {
         if (state.rests()) {
-            revival.delayMs(record).ifPresent(ms -> reviveAfter(Duration.ofMillis(ms)));
+            restarts.delayMs(record).ifPresent(ms -> checkRestartAfter(Duration.ofMillis(ms)));
         }
     }
 
-    private void reviveAfter(Duration delay) {
-        getContext().scheduleOnce(delay, getContext().getSelf(), new Revive(life));
+    private void checkRestartAfter(Duration delay) {
+        getContext().scheduleOnce(delay, getContext().getSelf(), new RestartDue(life));
     }
 
-    /** By way of its host, which knows whether another VM has its volumes by now. */
-    private Behavior<VmCommand> onRevive(Revive m) {
-        if (m.life() == life && state.rests() && revival.delayMs(record).isPresent()) {
+    /** The restart goes through the host actor, which knows whether another VM has taken the volumes by now. */
+    private Behavior<VmCommand> onRestartDue(RestartDue m) {
+        if (m.life() == life && state.rests() && restarts.delayMs(record).isPresent()) {
             if (host.care().mayStart(record)) {
-                parent.tell(new HostActor.Revive(record.name()));
+                parent.tell(new HostActor.AutoRestart(record.name()));
             }
-            reviveAfter(ASK_AGAIN);
+            checkRestartAfter(RESTART_RETRY);
         }
         return this;
     }
 
-    private Behavior<VmCommand> onRunsFor(RunsFor message) {
-        if (state.works() && life == 0) {
+    private Behavior<VmCommand> onUptime(Uptime message) {
+        if (state.isActive() && life == 0) {
             sinceMs -= message.ms();
-            tell();
+            publish();
         }
         return this;
     }
 
     private Behavior<VmCommand> onApply(Apply message) {
         if (state == VmState.STARTING && message.event() instanceof VmEvent.RemoveRequested) {
-            removed = true; // Its start may take long; it is gone for sure once that is over.
+            removed = true; // A start can take long. Reply now, since the removal is certain to follow it.
             message.reply().accept(VmReply.done(record.name()));
             return this;
         }
         if (message.event() instanceof VmEvent.StartRequested start
                 && start.byItself()
-                && (!state.rests() || revival.delayMs(record).isEmpty())) {
+                && (!state.rests() || restarts.delayMs(record).isEmpty())) {
             return this;
         }
         if (message.event() instanceof VmEvent.StartRequested
                 && state == VmState.STARTING
                 && record.stoppedIn() != null) {
             waiting = waiting.andThen(message.reply()); // The second half of a restart.
-            return stayUp();
+            return withdrawStop();
         }
         if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
-            if (state == VmState.STARTING && revival.wasRevived()) {
-                // One that fails again and again is hard to meet at rest.
+            if (state == VmState.STARTING && restarts.startedAutomatically()) {
+                // A VM in a crash loop is rarely seen stopped, so accept the stop while it starts.
                 message.reply().accept(VmReply.done(record.name()));
-                return update(revival.stopped(record, message.cause()));
+                return update(restarts.stopped(record, message.cause()));
             }
             if (VmLifecycle.next(state, message.event()).isPresent()) {
-                record = revival.stopped(record, message.cause());
+                record = restarts.stopped(record, message.cause());
             }
         }
         boolean staysDown =
                 message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.RemoveRequested;
-        if (staysDown && afterwards != null) {
-            afterwards.refuse("was ended meanwhile");
-            afterwards = null;
+        if (staysDown && pendingChange != null) {
+            pendingChange.refuse("was stopped or removed before the change could be applied");
+            pendingChange = null;
         }
         return apply(message.event(), message.reply());
     }
@@ -257,27 +264,28 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         } else if (same && state == VmState.STARTING) {
             waiting = waiting.andThen(m.reply());
         } else if (state == VmState.RUNNING
-                || (afterwards == null
-                        && (state == VmState.STOPPING || (state == VmState.STARTING && revival.wasRevived())))) {
-            afterwards = m;
-            return state == VmState.RUNNING ? endForRestart() : this;
+                || (pendingChange == null
+                        && (state == VmState.STOPPING
+                                || (state == VmState.STARTING && restarts.startedAutomatically())))) {
+            pendingChange = m;
+            return state == VmState.RUNNING ? stopForRestart() : this;
         } else {
-            m.refuse("is " + state.label() + ": it cannot be changed now");
+            m.refuse("cannot be changed while it is " + state.label());
         }
         return this;
     }
 
-    private Behavior<VmCommand> endForRestart() {
-        record = record.because(StopCause.RECONFIGURATION);
-        return apply(afterwards.ending(record.spec()), reply -> {});
+    private Behavior<VmCommand> stopForRestart() {
+        record = record.withStopCause(StopCause.RECONFIGURATION);
+        return apply(pendingChange.stopEvent(record.spec()), reply -> {});
     }
 
-    /** It is at rest. */
+    /** Starts the stopped VM with the requested spec. */
     private Behavior<VmCommand> startAs(RunAs m) {
         ResolvedSpec made = host.networked(record.spec());
         ResolvedSpec wanted = SpecChange.keepingAddresses(made, m.spec());
         boolean networks = !made.networks().equals(wanted.networks());
-        // What was written on another image fits no more: whoever asked for that asked for fresh disks once.
+        // Disk writes are valid only on their own image, so a change of image implies fresh disks.
         boolean disks = m.freshDisks() || SpecChange.hasOtherImages(record.spec(), wanted);
         if (networks || disks) {
             String name = record.name();
@@ -286,53 +294,53 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         ran &= !disks;
         refills = m.freshDisks();
         previous = record.spec();
-        record = record.madeOf(disks ? wanted : wanted.onDisksOf(record.spec()));
+        record = record.withSpec(disks ? wanted : wanted.onDisksOf(record.spec()));
         return apply(new VmEvent.StartRequested(), m.reply());
     }
 
-    private Behavior<VmCommand> onReseat(Reseat message) {
+    private Behavior<VmCommand> onReplaceRecord(ReplaceRecord message) {
         record = message.record()
                 .in(message.record().state(), record.reason())
-                .wanted(record.stoppedIn(), record.restarts())
-                .because(record.stopCause());
-        tell();
+                .withRestartState(record.stoppedIn(), record.restarts())
+                .withStopCause(record.stopCause());
+        publish();
         return this;
     }
 
-    private Behavior<VmCommand> onMachineTold(MachineTold told) {
+    private Behavior<VmCommand> onMachineReport(MachineReport told) {
         if (state == VmState.STARTING) {
-            toldEarly = told;
+            earlyReport = told;
             return this;
         }
         return switch (told.phase()) {
             case ENDED -> ended(told.reason());
             case FAILED -> apply(new VmEvent.MachineFailed(told.reason()), reply -> {});
-            case RUNNING, PAUSED -> goesOn(told.reason());
+            case RUNNING, PAUSED -> updateReason(told.reason());
             case CREATED -> this;
         };
     }
 
-    /** A Linux that panics resets its machine, and tells why only in its log. */
+    /** After a panic Linux resets the machine, and the reason appears only in the serial log. */
     private Behavior<VmCommand> ended(String reason) {
         int ofLife = life;
         getContext()
                 .pipeToSelf(
                         host.panic(record.name()),
-                        (panic, failure) -> new Happened(
+                        (panic, failure) -> new Outcome(
                                 panic == null || panic.isEmpty()
                                         ? new VmEvent.GuestEnded(reason)
-                                        : new VmEvent.MachineFailed("its kernel panicked: " + panic.get()),
+                                        : new VmEvent.MachineFailed("kernel panic in the guest: " + panic.get()),
                                 ofLife));
         return this;
     }
 
-    /** A machine that goes on tells what it waits for, if it does. */
-    private Behavior<VmCommand> goesOn(String told) {
+    /** Updates the status of a running machine, which reports what it is waiting for, if anything. */
+    private Behavior<VmCommand> updateReason(String told) {
         String reason = told.isEmpty() ? remark() : told;
-        if (state.works() && !reason.equals(record.reason())) {
-            getContext().getLog().info("VM {}: {}", record.name(), reason.isEmpty() ? "waits no more" : reason);
+        if (state.isActive() && !reason.equals(record.reason())) {
+            getContext().getLog().info("VM {}: {}", record.name(), reason.isEmpty() ? "no longer waiting" : reason);
             record = record.in(state, reason);
-            tell();
+            publish();
         }
         return this;
     }
@@ -342,84 +350,85 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         return remark.isEmpty() ? note : remark;
     }
 
-    private Behavior<VmCommand> onShutDownLasts(ShutDownLasts message) {
+    private Behavior<VmCommand> onGracePeriodExpired(GracePeriodExpired message) {
         if (state == VmState.STOPPING && ending == null && message.life() == life) {
-            endMachine();
+            destroyMachine();
         }
         return this;
     }
 
-    private void endMachine() {
+    private void destroyMachine() {
         ending = machine.destroy();
         int now = life;
-        getContext().pipeToSelf(ending, (done, failure) -> new Happened(VmWords.ended(failure), now));
+        getContext().pipeToSelf(ending, (done, failure) -> new Outcome(VmStatusMessages.ended(failure), now));
     }
 
     private Behavior<VmCommand> onBooted(Booted booted) {
         if (state != VmState.STARTING) {
-            var unused = booted.machine().destroy(); // It was given up meanwhile.
+            var unused = booted.machine().destroy(); // The start was abandoned in the meantime.
             return this;
         }
         machine = booted.machine();
-        record = record.madeOf(booted.spec());
+        record = record.withSpec(booted.spec());
         ran = true;
         apply(new VmEvent.Started(), reply -> {});
-        return toldEarly == null ? this : onMachineTold(toldEarly);
+        return earlyReport == null ? this : onMachineReport(earlyReport);
     }
 
     private Behavior<VmCommand> apply(VmEvent event, Consumer<VmReply> reply) {
         VmState next = VmLifecycle.next(state, event).orElse(null);
         if (next == null) {
-            reply.accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, VmWords.refusal(record, state, event)));
+            reply.accept(
+                    VmReply.failed(record.name(), ErrorCode.CONFLICT, VmStatusMessages.refusal(record, state, event)));
             return this;
         }
-        getContext().getLog().info("VM {}: {} -> {} by {}", record.name(), state, next, event);
-        // A guest runs on through a migration that leaves it here.
+        getContext().getLog().info("VM {}: {} -> {} on {}", record.name(), state, next, event);
+        // The uptime continues through a migration attempt that leaves the VM on this host.
         if (next != VmState.OUTGOING && !(event instanceof VmEvent.OutgoingAborted)) {
             sinceMs = System.currentTimeMillis();
         }
         state = next;
-        record = record.in(next, VmWords.reason(record, next, event, this::remark));
-        record = next.rests() ? revival.ends(record) : record;
+        record = record.in(next, VmStatusMessages.reason(record, next, event, this::remark));
+        record = next.rests() ? restarts.exited(record) : record;
         if (event instanceof VmEvent.CommandEnded ended) {
             record = record.withExitCode(ended.code());
         } else if (event instanceof VmEvent.GuestEnded ended) {
-            revival.guestEnded(ended.reason());
+            restarts.guestEnded(ended.reason());
         } else if (event instanceof VmEvent.StartRequested start) {
-            record = revival.begins(record.withExitCode(null), start.byItself());
+            record = restarts.starting(record.withExitCode(null), start.byItself());
             if (ran) {
-                record = record.madeOf(record.spec().booting());
+                record = record.withSpec(record.spec().booting());
             }
             note = "";
             boots = false;
             ending = null;
             life++;
         }
-        tell();
+        publish();
         Behavior<VmCommand> entered = enter(event, reply);
         if (removed && state != VmState.STARTING) {
             removed = false;
             return apply(new VmEvent.RemoveRequested(), ignored -> {});
         }
-        if (afterwards != null && state == VmState.RUNNING) {
-            return endForRestart();
+        if (pendingChange != null && state == VmState.RUNNING) {
+            return stopForRestart();
         }
-        if (afterwards != null && state.rests()) {
-            RunAs then = afterwards;
-            afterwards = null;
+        if (pendingChange != null && state.rests()) {
+            RunAs then = pendingChange;
+            pendingChange = null;
             return startAs(then);
         }
-        if (state.rests() && revival.reboots(record)) {
+        if (state.rests() && restarts.reboots(record)) {
             return apply(new VmEvent.StartRequested(true), ignored -> {});
         }
         if (event instanceof VmEvent.Started && record.stoppedIn() != null) {
             return apply(new VmEvent.StopRequested(), ignored -> {});
         }
-        expectRevival();
+        scheduleRestart();
         return entered;
     }
 
-    /** Does what the new state asks for. */
+    /** Performs the entry actions of the new state. */
     private Behavior<VmCommand> enter(VmEvent event, Consumer<VmReply> reply) {
         switch (state) {
             case STARTING -> {
@@ -427,11 +436,11 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 boot();
             }
             case STOPPING -> {
-                // Who asks for the end of a VM whose command has just ended waits for that with others.
+                // A stop request for a VM that is already stopping waits together with the earlier ones.
                 Consumer<VmReply> before = waiting;
                 waiting = before.andThen(reply);
                 if (event instanceof VmEvent.CommandEnded || event instanceof VmEvent.EndRequested) {
-                    parent.tell(new HostGuests.ShutDownGuest(
+                    parent.tell(new GuestTracker.ShutDownGuest(
                             record.name(), life, getContext().getSelf()));
                     int patienceS = event instanceof VmEvent.EndRequested
                             ? record.spec().patienceS()
@@ -440,9 +449,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                             .scheduleOnce(
                                     SHUT_DOWN_LIMIT.plusSeconds(patienceS),
                                     getContext().getSelf(),
-                                    new ShutDownLasts(life));
+                                    new GracePeriodExpired(life));
                 } else if (ending == null) {
-                    endMachine();
+                    destroyMachine();
                 }
             }
             case RUNNING -> {
@@ -453,7 +462,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             }
             case STOPPED -> {
                 if (ending == null) {
-                    letGoOfMachine();
+                    releaseMachine();
                 } else {
                     released = ending.exceptionally(failure -> null);
                 }
@@ -466,9 +475,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 });
             }
             case ENDED, FAILED -> {
-                letGoOfMachine();
+                releaseMachine();
                 Consumer<VmReply> asked = takeWaiting();
-                // Of a VM that was here before, a conflict would tell a deployment that nothing was changed.
+                // For an existing VM, a conflict would make a deployment believe that nothing was changed.
                 boolean conflict = life == 0 && event instanceof VmEvent.StartFailed e && e.conflict();
                 VmReply failed = VmReply.failed(
                         record.name(), conflict ? ErrorCode.CONFLICT : ErrorCode.INTERNAL, record.reason());
@@ -476,7 +485,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             }
             case OUTGOING, INCOMING -> reply.accept(VmReply.done(record.name()));
             case GONE -> {
-                waiting = waiting.andThen(reply); // Somebody may wait for its end already.
+                waiting = waiting.andThen(reply); // A stop request may already be waiting.
                 RemoteMachine gone = machine;
                 machine = null;
                 CompletionStage<Void> ended = gone == null
@@ -495,7 +504,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     private Behavior<VmCommand> onDeleted(Deleted deleted) {
         if (deleted.failure() != null) {
-            getContext().getLog().warn("VM {} is gone, but not its files", record.name(), deleted.failure());
+            getContext()
+                    .getLog()
+                    .warn("VM {} was removed, but its files cannot be deleted", record.name(), deleted.failure());
         }
         answerWaiting(VmReply.done(record.name()));
         return Behaviors.stopped();
@@ -504,10 +515,10 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private void boot() {
         VmRecord wanted = record;
         int now = life;
-        toldEarly = null;
+        earlyReport = null;
         CompletionStage<Void> free = released;
         released = CompletableFuture.completedFuture(null);
-        // Written down only once what it was before is gone: a node that dies in between finds the two together.
+        // Save the new record only after the old disks and networks are gone, so that a crash never pairs it with them.
         CompletionStage<VmRecord> begun = written.exceptionally(failure -> null)
                 .thenCompose(done -> free)
                 .thenCompose(done -> host.begin(wanted, !ran && !boots));
@@ -525,14 +536,14 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     /** The record and the reply name the disks as they are, so that the VM can start without the resize. */
     private Behavior<VmCommand> onNotResized(VmCommand.NotResized m) {
         ResolvedSpec actual = m.failure().actual(record.spec(), previous);
-        record = record.madeOf(actual);
+        record = record.withSpec(actual);
         Consumer<VmReply> asked = takeWaiting();
         waiting = reply -> asked.accept(reply.withDisksOf(actual));
         return apply(new VmEvent.StartFailed(m.failure().getMessage()), reply -> {});
     }
 
-    /** What cannot go on where it was saved starts anew, if it can. */
-    private Behavior<VmCommand> onUnrestored(Unrestored m) {
+    /** Boots the VM from its disks, if it has a kernel, after its saved memory could not be restored. */
+    private Behavior<VmCommand> onRestoreFailed(RestoreFailed m) {
         if (m.life() != life || state != VmState.STARTING) {
             return this;
         }
@@ -540,31 +551,36 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         if (removed || (spec.linux() == null && spec.boot().kernel() == null)) {
             return apply(new VmEvent.StartFailed(m.why()), reply -> {});
         }
-        getContext().getLog().warn("VM {} is started from its disks: {}", record.name(), m.why());
+        getContext()
+                .getLog()
+                .warn(
+                        "cannot restore the saved memory of VM {}, so it boots from its disks: {}",
+                        record.name(),
+                        m.why());
         if (spec.base() == null) {
             released = host.unmake(record.name(), false, true);
         } else {
-            note = "it was started from its disks, without the memory that was saved: " + m.why();
+            note = "booted from its disks, because the saved memory cannot be restored: " + m.why();
         }
-        record = record.madeOf(spec.booting());
+        record = record.withSpec(spec.booting());
         boots = true;
         boot();
         return this;
     }
 
-    /** The worker frees what an ended machine held; its disks' files stay. */
-    private void letGoOfMachine() {
+    /** Tells the worker to free a stopped machine. The disk files remain. */
+    private void releaseMachine() {
         if (machine != null) {
             RemoteMachine ended = machine;
             machine = null;
             released = ended.destroy().exceptionally(failure -> {
-                getContext().getSystem().log().debug("machine of {} let go", ended.name(), failure);
+                getContext().getSystem().log().debug("cannot release the machine of VM {}", ended.name(), failure);
                 return null;
             });
         }
     }
 
-    /** States are written down one after the other, so that the last one stays. */
+    /** Records are saved in order, so that the latest one wins. */
     private CompletionStage<Void> save() {
         VmRecord now = record;
         written = written.exceptionally(failure -> null).thenCompose(done -> host.save(now));
@@ -574,7 +590,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private void saveThen(Runnable then) {
         save().whenComplete((saved, failure) -> {
             if (failure != null) {
-                getContext().getSystem().log().warn("cannot write down the state of a VM", failure);
+                getContext().getSystem().log().warn("cannot save the state of a VM to the data directory", failure);
             }
             then.run();
         });
@@ -584,15 +600,15 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         takeWaiting().accept(reply);
     }
 
-    /** Who waits now; whoever waits by the time a save is done may have asked for something else. */
+    /** Takes the callers that wait now. Callers that arrive during a save may be waiting for something else. */
     private Consumer<VmReply> takeWaiting() {
         Consumer<VmReply> asked = waiting;
         waiting = ignored -> {};
         return asked;
     }
 
-    private void tell() {
+    private void publish() {
         String hypervisor = machine == null ? "" : host.hypervisor(record.spec());
-        parent.tell(new HostActor.VmChanged(revival.view(record, state, sinceMs, machine, hypervisor), record));
+        parent.tell(new HostActor.VmChanged(restarts.view(record, state, sinceMs, machine, hypervisor), record));
     }
 }

@@ -7,22 +7,28 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.function.Consumer;
 
-/** What a {@link VmActor} can be told, by its host and by itself. */
+/**
+ * A message to a {@link VmActor}, from its host actor or from itself. The field {@code life} identifies the VM's run,
+ * so that the actor can ignore messages from before a restart.
+ */
 sealed interface VmCommand {
-    /** A user's wish, or a migration's step, as an event of the life cycle. */
+    /** Applies a user's request or a migration step as a lifecycle event. */
     record Apply(VmEvent event, StopCause cause, Consumer<VmReply> reply) implements VmCommand {
         Apply(VmEvent event, Consumer<VmReply> reply) {
             this(event, StopCause.UNNAMED, reply);
         }
     }
 
-    /** Its worker told of its machine. */
-    record MachineTold(MachineStatus.Phase phase, String reason) implements VmCommand {}
+    /** The worker has reported the machine's status. */
+    record MachineReport(MachineStatus.Phase phase, String reason) implements VmCommand {}
 
-    /** What it shall run as, whatever it does now. */
+    /** Makes the VM run with this spec, whatever its current state. */
     record RunAs(ResolvedSpec spec, boolean freshDisks, boolean anew, Consumer<VmReply> reply) implements VmCommand {
-        /** How the VM is ended that runs as that now: a guest all of whose writes are to be lost needs no time to write them. */
-        VmEvent ending(ResolvedSpec now) {
+        /**
+         * Returns the event that stops the running VM. A guest whose writes will all be discarded needs no graceful
+         * shutdown.
+         */
+        VmEvent stopEvent(ResolvedSpec now) {
             boolean keeps = !freshDisks || now.extras().mounts();
             return keeps ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
         }
@@ -33,35 +39,35 @@ sealed interface VmCommand {
         }
     }
 
-    /** Its guest was asked to shut down, within so long: it is to stay so. */
-    record StayDown(int patienceS, StopCause cause) implements VmCommand {}
+    /** The guest was asked to shut down within {@code patienceS} seconds, and must not be restarted. */
+    record ShutdownRequested(int patienceS, StopCause cause) implements VmCommand {}
 
-    /** The request behind a {@link StayDown} did not reach the guest. */
+    /** The request behind a {@link ShutdownRequested} did not reach the guest. */
     record ShutDownRefused() implements VmCommand {}
 
-    /** By now a guest that was asked to shut down in that life would have. */
-    record NotShutDown(int life) implements VmCommand {}
+    /** The time for a requested shutdown has passed, so a guest that still runs has ignored the request. */
+    record ShutdownIgnored(int life) implements VmCommand {}
 
-    /** Its guest looks like that now. */
-    record GuestIs(GuestView view) implements VmCommand {}
+    /** The guest's readiness or health has changed. */
+    record GuestChanged(GuestView view) implements VmCommand {}
 
-    /** Its rules have it started, after that one of its lives. */
-    record Revive(int life) implements VmCommand {}
+    /** The delay of the restart policy has passed. */
+    record RestartDue(int life) implements VmCommand {}
 
-    /** The epoch under which it goes on, after a migration that came back or was made. */
-    record Reseat(VmRecord record) implements VmCommand {}
+    /** Replaces the VM's record, and so its epoch, after a migration was completed or aborted. */
+    record ReplaceRecord(VmRecord record) implements VmCommand {}
 
-    /** What a start made, and of what. */
+    /** The start has succeeded, with this machine and spec. */
     record Booted(RemoteMachine machine, ResolvedSpec spec) implements VmCommand {}
 
-    /** A guest had time to shut down, in that one of the VM's lives. */
-    record ShutDownLasts(int life) implements VmCommand {}
+    /** The grace period for a shutdown has expired. */
+    record GracePeriodExpired(int life) implements VmCommand {}
 
-    /** What came of something that was begun in that one of the VM's lives. */
-    record Happened(VmEvent event, int life) implements VmCommand {}
+    /** An asynchronous operation has resulted in this lifecycle event. */
+    record Outcome(VmEvent event, int life) implements VmCommand {}
 
-    /** The memory that it was to go on from is of no use on this host. */
-    record Unrestored(String why, int life) implements VmCommand {}
+    /** The VM's saved memory cannot be restored on this host. */
+    record RestoreFailed(String why, int life) implements VmCommand {}
 
     /** The start failed because a disk could not be resized. */
     record NotResized(DiskResizeException failure) implements VmCommand {}
@@ -74,12 +80,12 @@ sealed interface VmCommand {
             }
         }
         return Causes.of(failure) instanceof StateRefusedException
-                ? new Unrestored(Causes.text(failure), life)
-                : new Happened(VmWords.notStarted(failure), life);
+                ? new RestoreFailed(Causes.text(failure), life)
+                : new Outcome(VmStatusMessages.notStarted(failure), life);
     }
 
     record Deleted(Throwable failure) implements VmCommand {}
 
-    /** How long the machine ran already that was here before this actor. */
-    record RunsFor(long ms) implements VmCommand {}
+    /** Reports the uptime of a machine that was running before this actor started. */
+    record Uptime(long ms) implements VmCommand {}
 }

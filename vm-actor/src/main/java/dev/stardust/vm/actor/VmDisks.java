@@ -22,7 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The disks of VMs as files that their workers serve. */
+/** Prepares the disks of this host's VMs as files that their worker processes serve to the guests. */
 public final class VmDisks {
     private final ChunkStore store;
     private final RingTier chunks;
@@ -32,14 +32,14 @@ public final class VmDisks {
     private final HostVolumes volumes;
 
     /**
-     * Those of a host.
+     * Creates the disk manager of a host.
      *
-     * @param data the node's data folder
-     * @param store this host's chunks
-     * @param chunks those of all hosts
-     * @param shared what several machines read lies there in memory once
-     * @param arrivals brings what machines read and this host lacks
-     * @param firstReads tells what of it first
+     * @param data the node's data directory
+     * @param store this host's chunk store
+     * @param chunks the chunk store of the whole cluster
+     * @param shared keeps one in-memory copy of the data that several VMs read
+     * @param arrivals fetches the chunks that VMs read and this host lacks
+     * @param firstReads decides which chunks to fetch first
      */
     public VmDisks(
             Path data,
@@ -56,7 +56,7 @@ public final class VmDisks {
         volumes = new HostVolumes(DataLayout.volumes(data), store, chunks, arrivals);
     }
 
-    /** The disks that outlive VMs. */
+    /** Returns the host's named volumes. */
     HostVolumes volumes() {
         return volumes;
     }
@@ -66,8 +66,8 @@ public final class VmDisks {
         firstReads.prefetch(spec);
     }
 
-    /** Makes those of a VM in its folder, and the volumes that it has. */
-    List<DiskFiles> of(ResolvedSpec spec, Path folder) throws IOException {
+    /** Prepares a VM's disks in its directory, followed by its volumes. */
+    List<DiskFiles> prepare(ResolvedSpec spec, Path folder) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
             if (spec.base() == null) {
@@ -134,9 +134,9 @@ public final class VmDisks {
         }
     }
 
-    /** Makes the extent map of what is in a VM's CD drive. */
+    /** Writes the extent map of the disc in a VM's CD drive. */
     Path disc(String vm, Path folder, String manifest) throws IOException {
-        chunks.whole(ChunkId.ofHex(manifest)); // Its drive cannot wait for what is not here.
+        chunks.whole(ChunkId.ofHex(manifest)); // The CD drive does not support lazy loading.
         return Path.of(disk(vm, folder, "cd", new ResolvedSpec.Disk(manifest, true, DiskLimit.NONE))
                 .extents());
     }
@@ -155,38 +155,37 @@ public final class VmDisks {
     private DiskFiles disk(String vm, Path folder, String serial, ResolvedSpec.Disk disk) throws IOException {
         ChunkId began = ChunkId.ofHex(disk.manifest());
         DiskLayers all = layers(folder, serial);
-        // One that takes no writes shows what it began as.
+        // A read-only disk always shows its original content.
         DiskLayers layers = disk.readOnly() ? new DiskLayers(all.extents(), null, 0, 0) : all;
         ChunkId root = root(layers, layers.ground(), began);
-        shared.use(vm, root, lieOn(layers.extents(layers.ground()), root));
+        shared.use(vm, root, writeExtentMap(layers.extents(layers.ground()), root));
         firstReads.starts(root);
         return DiskFiles.of(layers, serial, disk.readOnly(), disk.limit());
     }
 
-    /** The manifest that a layer of a disk lies on which began as another. */
+    /** Returns the manifest below a layer of a disk whose original manifest is {@code began}. */
     private static ChunkId root(DiskLayers layers, int layer, ChunkId began) throws IOException {
         return layer == 0 ? began : ExtentMap.open(layers.extents(layer)).manifest();
     }
 
-    /** Makes the map of a VM's disk, or of what lies below a layer of one, with the chunks of a manifest. */
-    Manifest lieOn(Path extents, ChunkId root) throws IOException {
+    /** Writes an extent map for a manifest, and starts to fetch its missing chunks. */
+    Manifest writeExtentMap(Path extents, ChunkId root) throws IOException {
         Manifest manifest = ManifestStore.read(root, chunks);
         ExtentMap.writeArriving(extents, manifest, root, store);
         arrivals.add(extents, root);
         return manifest;
     }
 
-    /** The layers of a VM's disk. */
     static DiskLayers layers(Path folder, int disk) throws IOException {
         return layers(folder, serial(disk));
     }
 
-    /** Goes on to bring what the disks of a VM lack that has run on without its node. */
+    /** Resumes lazy loading of the disks of a VM that kept running while its node was down. */
     void resume(ResolvedSpec spec, Path folder) throws IOException {
         for (int i = 0; i < spec.disks().size(); i++) {
             DiskLayers layers = layers(folder, i);
             ChunkId began = ChunkId.ofHex(spec.disks().get(i).manifest());
-            // Its worker may not have heard of the latest.
+            // Covers all layers, because the worker may not know of the latest rebase.
             for (int layer = 0; layer <= layers.ground(); layer++) {
                 if (Files.exists(layers.extents(layer))) {
                     arrivals.add(layers.extents(layer), root(layers, layer, began));
@@ -198,7 +197,7 @@ public final class VmDisks {
         }
     }
 
-    /** A VM has got the disks of a machine that was made under another name, in a folder that is its own now. */
+    /** Registers the disks that a VM has taken over from a spare guest. */
     void takeOver(ResolvedSpec spec, Path folder) throws IOException {
         resume(spec, folder);
         for (ResolvedSpec.Disk disk : spec.disks()) {
@@ -207,7 +206,7 @@ public final class VmDisks {
         }
     }
 
-    /** A VM reads its disks no more. */
+    /** Stops caching and fetching the VM's disks. */
     void release(String vm, Path folder) {
         shared.release(vm);
         arrivals.release(folder);

@@ -1,59 +1,59 @@
 package dev.stardust.vm.actor;
 
-/** What can happen to a VM on one host. Every transition of {@link VmLifecycle} is one of these. */
+/** An event in the lifecycle of a VM on one host. Each transition of {@link VmLifecycle} is caused by one. */
 public sealed interface VmEvent {
-    /** Its machine runs. */
+    /** The machine is running. */
     record Started() implements VmEvent {}
 
-    /** It could not be started. */
+    /** The VM could not be started. */
     record StartFailed(String reason, boolean conflict) implements VmEvent {
-        /** One that nothing was in the way of. */
+        /** Creates a failure that is not a conflict. */
         public StartFailed(String reason) {
             this(reason, false);
         }
     }
 
-    /** A user asked to end it. */
+    /** An immediate stop was requested. */
     record StopRequested() implements VmEvent {}
 
-    /** It is to end in good order: a guest with an agent may write all to its disks. */
+    /** A graceful stop was requested: a guest with an agent may flush its disks. */
     record EndRequested() implements VmEvent {}
 
-    /** Its machine is gone as asked. */
+    /** The machine has stopped as requested. */
     record Stopped() implements VmEvent {}
 
-    /** It is to start again: a user asked, or by itself. */
+    /** A start was requested, by a user or ({@code byItself}) automatically. */
     record StartRequested(boolean byItself) implements VmEvent {
-        /** By a user. */
+        /** Creates a user's request. */
         public StartRequested() {
             this(false);
         }
     }
 
-    /** A user asked to remove it, with all that it wrote. */
+    /** Removal of the VM and its disks was requested. */
     record RemoveRequested() implements VmEvent {}
 
-    /** The guest ended by itself. */
+    /** The guest has powered off or reset by itself. */
     record GuestEnded(String reason) implements VmEvent {}
 
-    /** The command that it was there for is over, or could not be started. */
+    /** The VM's main command has exited or could not be started. */
     record CommandEnded(String reason, int code) implements VmEvent {}
 
-    /** The machine or its worker process broke. */
+    /** The machine or its worker process has failed. */
     record MachineFailed(String reason) implements VmEvent {}
 
-    /** A migration to another host began. */
+    /** A migration to another host has started. */
     record OutgoingBegun(String attempt) implements VmEvent {}
 
-    /** The migration did not happen: the VM stays. */
+    /** The migration was aborted, and the VM stays on this host. */
     record OutgoingAborted(String reason) implements VmEvent {}
 
-    /** The VM runs on the other host. */
+    /** The VM now runs on the target host. */
     record OutgoingDone() implements VmEvent {}
 
-    /** The migration to here was committed and the guest runs. */
+    /** The migration to this host was committed, and the guest is running. */
     record IncomingDone(long epoch) implements VmEvent {}
 
-    /** The migration to here did not happen. */
+    /** The migration to this host was aborted. */
     record IncomingAborted() implements VmEvent {}
 }

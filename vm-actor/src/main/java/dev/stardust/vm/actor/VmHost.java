@@ -6,87 +6,101 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** What a VM's actor has done on its host: files, chunks, worker processes. Nothing here blocks the caller. */
+/**
+ * The host operations that a VM's actor needs: VM records, disks, networks and worker processes. No method blocks the
+ * caller.
+ */
 public interface VmHost {
-    /** What it knows of the rules for its VMs. */
+    /** Returns the policy that supplies the rules of this host's VMs. */
     default Care care() {
         return Care.NONE;
     }
 
-    /** Writes down what the host keeps of the VM; durable when the stage completes. */
+    /** Saves the VM's record. It is durable when the stage completes. */
     CompletionStage<Void> save(VmRecord record);
 
     /**
-     * Writes down that the guest of a VM on its way in is about to run. The mark outlives every process when the stage
-     * completes, but not the machine: see {@link VmRecord#found}.
+     * Marks that the guest of an incoming migration is about to run. Once the stage completes, the mark survives a
+     * process crash but not a host crash: see {@link VmRecord#recovered}.
      */
     CompletionStage<Void> markStarted(String vm);
 
-    /** What is written down of the VM, if anything. Fails when it cannot be read. */
+    /** Returns the VM's saved record, if any. Fails if the record cannot be read. */
     CompletionStage<Optional<VmRecord>> find(String vm);
 
     /**
-     * The VM as it is to start: what others like it have done before need not be done again.
+     * Returns the record to start the VM with. It may have a newer spec, or resume from a cached boot.
      *
-     * @param fresh whether nothing was ever written to its disks
+     * @param fresh whether the VM's disks have never been written to
      */
     default CompletionStage<VmRecord> begin(VmRecord record, boolean fresh) {
         return CompletableFuture.completedFuture(record);
     }
 
     /**
-     * Makes a machine and lets it run: chunks fetched, extent maps written, disks opened, and the kernel loaded or the
-     * base's state restored.
+     * Creates and runs the VM's machine: fetches chunks, prepares the disks, and then boots the kernel or restores the
+     * saved state.
      */
     CompletionStage<RemoteMachine> boot(VmRecord record);
 
-    /** Makes a machine that takes a migration in: as {@link #boot}, without kernel or state, and it does not run yet. */
+    /**
+     * Creates the machine for an incoming migration. Unlike {@link #boot}, it loads no kernel or device state and does
+     * not run the machine.
+     */
     CompletionStage<RemoteMachine> incoming(VmRecord record, String tag);
 
     /**
-     * The spec of a VM that is here with its networks as this host made them, so that another can go on with them.
-     * Returns at once.
+     * Returns the spec with the network addresses and the hypervisor that this host assigned, so that another host can
+     * continue the VM. Returns immediately.
      */
     ResolvedSpec made(ResolvedSpec spec);
 
-    /** The same without a word on what runs it here, which may have become nothing. Returns at once. */
+    /**
+     * Like {@link #made}, but leaves the hypervisor as it is, since none may be usable any more. Returns immediately.
+     */
     ResolvedSpec networked(ResolvedSpec spec);
 
-    /** What runs such a VM here, like "kvm" or "qemu/tcg"; empty if nothing does. Returns at once. */
+    /**
+     * Returns the label of the VM's hypervisor on this host, such as "kvm" or "qemu/tcg", or an empty string if none
+     * can run it. Returns immediately.
+     */
     String hypervisor(ResolvedSpec spec);
 
-    /** The networks that the host made for a VM which runs here. Returns at once. */
+    /** Returns the network interfaces that the host created for a running VM. Returns immediately. */
     default GuestNetwork network(String vm) {
         return GuestNetwork.NONE;
     }
 
-    /** What its user should know of a VM while it runs, such as that the host's firewall is in its way. Returns at once. */
+    /**
+     * Returns a warning for the user of a running VM, for example that the host's firewall blocks its traffic. Returns
+     * immediately.
+     */
     default String remark(String vm) {
         return "";
     }
 
     /**
-     * Takes back what the host made for a VM at rest, so that it is made anew at its next start.
+     * Tears down resources of a stopped VM, so that its next start recreates them.
      *
-     * @param networks whether its networks are
-     * @param disks whether its disks are, with all that it wrote to them; volumes stay
+     * @param networks whether to tear down its network interfaces
+     * @param disks whether to discard its disk writes; volumes are kept
      */
     CompletionStage<Void> unmake(String vm, boolean networks, boolean disks);
 
-    /** Lets the volumes that a VM writes to begin anew with what they are to have, where that is said; no machine may have them. */
+    /** Resets each writable volume for which the spec names a content. No machine may be using those volumes. */
     default CompletionStage<Void> refill(ResolvedSpec spec) {
         return CompletableFuture.completedFuture(null);
     }
 
-    /** What a Linux wrote last that has panicked, in its own words; empty if it has not. */
+    /** Returns the message of the guest's last kernel panic, or empty if there was none. */
     CompletionStage<Optional<String>> panic(String vm);
 
-    /** Bytes of memory that programs take which make the VM's networks, beside its worker. */
+    /** Returns the bytes of memory that the VM's network helper processes use, not counting its worker. */
     CompletionStage<Long> networkMemory(String vm);
 
-    /** Deletes all that the host keeps of the VM, and the networks it made for it. */
+    /** Deletes the VM's record, files and network interfaces. */
     CompletionStage<Void> delete(String vm);
 
-    /** Deletes a named volume with all in it; one that is not there is deleted already. No VM may use it. */
+    /** Deletes a named volume and its data. Does nothing if it does not exist. No VM may be using it. */
     CompletionStage<Void> deleteVolume(String volume);
 }

@@ -2,11 +2,13 @@ package dev.stardust.vm.actor;
 
 import java.util.Optional;
 
-/** The life of a VM on one host as a plain state machine: which event leads where, and which cannot be. */
+/**
+ * The lifecycle of a VM on one host as a pure state machine: which events each state allows, and which state follows.
+ */
 final class VmLifecycle {
     private VmLifecycle() {}
 
-    /** The state after {@code event}, or empty when it cannot happen in {@code state}. */
+    /** Returns the state after {@code event}, or empty if {@code state} does not allow the event. */
     static Optional<VmState> next(VmState state, VmEvent event) {
         VmState next =
                 switch (state) {

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/** The networks of VMs, between what their specs ask for and what their machines take. */
+/** Creates the network interfaces that a VM's spec requests, and reports the addresses that they were given. */
 final class VmNetworks {
     private final HostNetwork network;
 
@@ -18,14 +18,15 @@ final class VmNetworks {
         this.network = network;
     }
 
-    /** Makes those that a machine needs. */
+    /** Creates the interfaces for a VM's machine. */
     List<Nic> attach(String vm, ResolvedSpec spec, boolean qemu) throws IOException {
         List<Nic> nics = new ArrayList<>();
         for (int i = 0; i < spec.networks().size(); i++) {
             ResolvedSpec.Nic nic = spec.networks().get(i);
             if (qemu && nic.limitMbits() != 0) {
-                throw new IOException("VM " + vm + " has a network with a limit, which QEMU does not know:"
-                        + " leave the limit out, or run it on KVM");
+                throw new IOException("VM " + vm
+                        + " has a network bandwidth limit, which QEMU does not support. Remove the limit, or run the"
+                        + " VM on KVM");
             }
             if (qemu && nic.bridge() == null) {
                 nics.add(Nic.madeUp(i, GuestNetwork.userMac(spec, i), nic.mtu(), nic.ports()));
@@ -37,7 +38,10 @@ final class VmNetworks {
         return nics;
     }
 
-    /** What the guest's first network is, in the words of its agent. */
+    /**
+     * Returns the IP configuration of the first interface in the guest agent's format, or null if there is no
+     * interface.
+     */
     String address(String vm, List<Nic> nics) {
         if (nics.isEmpty()) {
             return null;
@@ -45,7 +49,7 @@ final class VmNetworks {
         return nics.get(0).isMadeUp() ? LinuxWords.QEMU_ADDRESS : address(vm);
     }
 
-    /** What the host made for a VM. */
+    /** Returns the interfaces that the host has created for a VM. */
     GuestNetwork of(String vm) {
         List<String> macs = network.nics().stream()
                 .filter(nic -> nic.vm().equals(vm))
@@ -63,13 +67,13 @@ final class VmNetworks {
                 .orElse(LinuxWords.DHCP);
     }
 
-    /** What keeps them from working, or nothing. */
-    String complaint(String vm) {
+    /** Returns why the VM's network does not work, or an empty string. */
+    String warning(String vm) {
         return network.complaint(vm);
     }
 
-    /** The spec with its networks as they were made. */
-    ResolvedSpec made(ResolvedSpec spec) {
+    /** Returns the spec with the addresses that its interfaces were given. */
+    ResolvedSpec withAddresses(ResolvedSpec spec) {
         List<ResolvedSpec.Nic> nics = new ArrayList<>(spec.networks());
         for (GuestNic nic : network.nics()) {
             if (nic.vm().equals(spec.name()) && nic.index() < nics.size()) {
@@ -79,7 +83,7 @@ final class VmNetworks {
         return spec.withNetworks(nics);
     }
 
-    /** Bytes that the programs take which make them. */
+    /** Returns the bytes of memory that the VM's network helper processes use. */
     long memory(String vm) {
         long bytes = 0;
         for (ProcessHandle program : network.programs(vm)) {

@@ -3,20 +3,22 @@ package dev.stardust.vm.actor;
 import dev.stardust.vm.catalog.ResolvedSpec;
 
 /**
- * What a host keeps of a VM in {@code records/NAME/vm.json}, so that a restarted node knows it again.
+ * A host's persistent record of one VM, stored in {@code records/NAME/vm.json}. A restarted node recovers its VMs from
+ * these records.
  *
  * @param name the VM's name
- * @param spec what it is made of
- * @param epoch epoch of its placement on this host
- * @param state the last state that was worth writing down
- * @param reason why it is in that state, for the user
- * @param startedAttempt id of the migration attempt whose guest was started here, empty for a VM that was not migrated
- *     to here; see {@link VmHost#markStarted} for what is written before the guest runs
- * @param arrival the migration that brings or brought it here, null for a VM that was not migrated to here
- * @param exitCode what the command returned that the VM was there for, null while that is not known
- * @param stoppedIn the boot of its host during which somebody asked for its end; null if nobody has since its start
- * @param restarts how often in a row it was started by its rules
- * @param stopCause who or what stopped it since its last start; null if nothing did, or in a record of an older version
+ * @param spec the VM's configuration
+ * @param epoch the epoch of its placement on this host
+ * @param state the last state that was saved
+ * @param reason why the VM is in that state, for the user
+ * @param startedAttempt the id of the migration attempt whose guest was started on this host; empty if the VM did
+ *     not migrate here. {@link VmHost#markStarted} describes what is written before the guest runs
+ * @param arrival the migration that brings or brought the VM to this host, or null
+ * @param exitCode the exit code of the main command; null while it is unknown
+ * @param stoppedIn the host's boot id at the time of a stop request; null if there was none since the VM started
+ * @param restarts the number of consecutive automatic restarts
+ * @param stopCause who or what stopped the VM since its last start; null if nothing did, or in a record of an older
+ *     version
  */
 public record VmRecord(
         String name,
@@ -34,14 +36,14 @@ public record VmRecord(
     static final int VERSION = 1;
 
     /**
-     * A migration to here.
+     * A migration to this host.
      *
-     * @param attempt its id
-     * @param bootId the machine's boot during which it came
+     * @param attempt the id of the migration attempt
+     * @param bootId the host's boot id when the migration began
      */
     public record Arrival(String attempt, String bootId) {}
 
-    /** A record without the cause of a stop. */
+    /** Creates a record without a stop cause. */
     public VmRecord(
             String name,
             ResolvedSpec spec,
@@ -56,7 +58,7 @@ public record VmRecord(
         this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, null);
     }
 
-    /** One that nobody has stopped or restarted. */
+    /** Creates the record of a VM that was never stopped or restarted. */
     public VmRecord(
             String name,
             ResolvedSpec spec,
@@ -69,17 +71,17 @@ public record VmRecord(
         this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0);
     }
 
-    /** A VM that did not come by a migration. */
+    /** Creates the record of a VM that did not arrive by migration. */
     public static VmRecord of(String name, ResolvedSpec spec, long epoch, VmState state, String reason) {
         return new VmRecord(name, spec, epoch, state, reason, "", null, null);
     }
 
-    /** A VM on its way to here. */
+    /** Creates the record of a VM that is migrating to this host. */
     public static VmRecord incoming(String name, ResolvedSpec spec, long epoch, Arrival arrival) {
         return new VmRecord(name, spec, epoch, VmState.INCOMING, "", "", arrival, null);
     }
 
-    /** In another state. */
+    /** Returns a copy with another state and reason. */
     public VmRecord in(VmState newState, String newReason) {
         return new VmRecord(
                 name,
@@ -95,20 +97,19 @@ public record VmRecord(
                 stopCause);
     }
 
-    /** Made of something else. */
-    VmRecord madeOf(ResolvedSpec newSpec) {
+    VmRecord withSpec(ResolvedSpec newSpec) {
         return new VmRecord(
                 name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, stopCause);
     }
 
-    /** With what its command returned, or null. */
+    /** Returns a copy with the main command's exit code, which may be null. */
     public VmRecord withExitCode(Integer code) {
         return new VmRecord(
                 name, spec, epoch, state, reason, startedAttempt, arrival, code, stoppedIn, restarts, stopCause);
     }
 
-    /** Stopped by somebody during that boot, or null, after so many restarts. */
-    VmRecord wanted(String newStoppedIn, int newRestarts) {
+    /** Returns a copy with another {@code stoppedIn} and restart count. */
+    VmRecord withRestartState(String newStoppedIn, int newRestarts) {
         return new VmRecord(
                 name,
                 spec,
@@ -123,41 +124,40 @@ public record VmRecord(
                 stopCause);
     }
 
-    /** With another cause of its stop, or null for none. */
-    VmRecord because(StopCause cause) {
+    /** Returns a copy with another stop cause, or with none if {@code cause} is null. */
+    VmRecord withStopCause(StopCause cause) {
         return new VmRecord(
                 name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, cause);
     }
 
-    /** Whether its stop has a cause of this kind. */
+    /** Returns whether the VM's stop cause is of this kind. */
     public boolean wasStoppedFor(StopCause.Kind kind) {
         return stopCause != null && stopCause.kind() == kind;
     }
 
-    /** At another epoch. */
+    /** Returns a copy with another epoch. */
     public VmRecord at(long newEpoch) {
         return new VmRecord(
                 name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, stopCause);
     }
 
-    /** Running here for a migration. */
+    /** Returns the record of this VM after a migration attempt has started its guest on this host. */
     public VmRecord startedFor(String attempt, long newEpoch) {
         return new VmRecord(
                 name, spec, newEpoch, VmState.RUNNING, "", attempt, arrival, exitCode, stoppedIn, restarts, stopCause);
     }
 
     /**
-     * What a record found on disk means. The mark of a started guest is not synced before the guest runs: it
-     * outlives every process, but not the machine. So a VM that was on its way in before the machine was started anew
-     * counts as started.
+     * Interprets a record that was read from disk. The "started" mark is not synced before the guest runs, so a host
+     * crash can lose it. An incoming VM from before the host's last reboot therefore counts as started.
      *
-     * @param bootId the machine's present boot
-     * @param marked whether the mark is there
+     * @param bootId the host's current boot id
+     * @param marked whether the mark exists
      */
-    VmRecord found(String bootId, boolean marked) {
+    VmRecord recovered(String bootId, boolean marked) {
         if (marked && state == VmState.FAILED && arrival != null && startedAttempt.isEmpty()) {
             return startedFor(arrival.attempt(), epoch)
-                    .in(state, reason); // It failed before it was written down as running.
+                    .in(state, reason); // The VM failed before it was recorded as running.
         }
         return state == VmState.INCOMING
                         && arrival != null

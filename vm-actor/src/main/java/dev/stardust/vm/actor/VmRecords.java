@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What a host has written down of its VMs, a folder each, out of reach of their workers. */
+/** Stores the records of a host's VMs on disk, in one directory per VM that worker processes cannot reach. */
 final class VmRecords {
     private static final Logger LOG = LoggerFactory.getLogger(VmRecords.class);
 
@@ -42,35 +42,35 @@ final class VmRecords {
     Optional<VmRecord> find(String vm) throws IOException {
         return has(vm)
                 ? Optional.of(SealedJson.read(file(vm), VmRecord.KIND, VmRecord.VERSION, VmRecord.class)
-                        .found(BootId.current(), Files.exists(mark(vm))))
+                        .recovered(BootId.current(), Files.exists(mark(vm))))
                 : Optional.empty();
     }
 
-    /** Of all VMs, by name. One that cannot be read is left alone and reported in the log. */
+    /** Returns all records, by VM name. An unreadable record is logged and skipped. */
     Map<String, VmRecord> all() throws IOException {
         Map<String, VmRecord> found = new TreeMap<>();
         for (String vm : names()) {
             try {
                 find(vm).ifPresent(record -> found.put(vm, record));
             } catch (IOException e) {
-                LOG.error("VM {} cannot be taken up: {}", vm, e.getMessage());
+                LOG.error("cannot read the record of VM {}: {}", vm, e.getMessage());
             }
         }
         return found;
     }
 
     void delete(String vm) throws IOException {
-        // The record goes first: a folder without one is nobody's.
+        // Delete the record first, because a directory without a record is cleaned up as a leftover.
         Files.deleteIfExists(file(vm));
         FileTree.delete(folder.resolve(vm));
     }
 
-    /** Of the VMs that have a folder, be there anything in it or not. */
+    /** Returns the names of the VMs that have a directory, with or without a record. */
     List<String> names() throws IOException {
         return folders(folder);
     }
 
-    /** Names of the folders in another. */
+    /** Returns the names of the subdirectories. */
     static List<String> folders(Path parent) throws IOException {
         if (!Files.isDirectory(parent)) {
             return List.of();
@@ -86,7 +86,7 @@ final class VmRecords {
         return folder.resolve(vm).resolve("vm.json");
     }
 
-    /** There once the guest of a VM that came by a migration was about to run. */
+    /** This file is created just before the guest of an incoming migration runs. */
     private Path mark(String vm) {
         return folder.resolve(vm).resolve("started");
     }

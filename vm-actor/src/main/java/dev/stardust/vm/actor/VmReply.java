@@ -7,11 +7,11 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import java.util.List;
 
 /**
- * The answer to a request about one VM.
+ * A host's response to a request about one VM.
  *
- * @param code what kind of failure, null when it was done
- * @param message what happened, for the user; empty when it was done
- * @param disks the disks that the VM has, if its start failed because a disk could not be resized; else null
+ * @param code the kind of failure; null on success
+ * @param message the error message for the user; empty on success
+ * @param disks the VM's actual disks if its start failed because a disk could not be resized; otherwise null
  */
 public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSpec.Disk> disks)
         implements ClusterMessage {
@@ -33,12 +33,12 @@ public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSp
         return new VmReply(vm, code, message);
     }
 
-    /** Whether what was asked was done. */
+    /** Returns whether the request succeeded. */
     public boolean ok() {
         return code == null;
     }
 
-    /** Fails with what went wrong, if something did. */
+    /** Throws a {@link ClusterException} if the request failed. */
     public void orThrow() {
         if (!ok()) {
             throw new ClusterException(code, message);

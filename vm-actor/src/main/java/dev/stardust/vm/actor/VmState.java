@@ -1,36 +1,38 @@
 package dev.stardust.vm.actor;
 
-/** Where a VM is in its life on one host. */
+/** The lifecycle state of a VM on one host. */
 public enum VmState {
-    /** Its disks are fetched and its machine is made. */
+    /** The host is preparing the VM's disks and machine. */
     STARTING,
     RUNNING,
-    /** It runs, or is paused for its last pages, and is being sent to another host. */
+    /** The VM is migrating to another host. It is running, or paused for the final pages. */
     OUTGOING,
-    /** It is being received from another host; its guest does not run here. */
+    /** The VM is migrating to this host. Its guest does not run here yet. */
     INCOMING,
     STOPPING,
-    /** Ended because a user asked; its disks are kept. */
+    /** The VM was stopped on request. Its disks are kept. */
     STOPPED,
-    /** Ended by the guest itself; its disks are kept. */
+    /** The guest stopped by itself. The VM's disks are kept. */
     ENDED,
-    /** Something broke: the reason says what. Its disks are kept. */
+    /** The VM has failed, and its record gives the reason. Its disks are kept. */
     FAILED,
-    /** It is no longer this host's: removed, moved away, or never came. */
+    /**
+     * The VM is no longer on this host: it was removed, it migrated away, or its migration to this host was aborted.
+     */
     GONE;
 
-    /** Whether a VM is here with its disks, and has no machine. */
+    /** Returns whether the VM is stopped, ended or failed: its disks are on this host, but it has no machine. */
     public boolean rests() {
         return this == STOPPED || this == ENDED || this == FAILED;
     }
 
-    /** The name that users see. */
+    /** Returns the state's name as users see it. */
     public String label() {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
 
-    /** Whether it has a machine that runs, here or on its way. */
-    boolean works() {
+    /** Returns whether the VM is running or migrating. */
+    boolean isActive() {
         return this == RUNNING || this == OUTGOING || this == INCOMING;
     }
 }

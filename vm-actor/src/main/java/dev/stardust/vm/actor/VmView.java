@@ -3,17 +3,17 @@ package dev.stardust.vm.actor;
 import java.util.Arrays;
 
 /**
- * A VM as its host shows it.
+ * The status of a VM as its host reports it.
  *
- * @param state label of a {@link VmState}
- * @param sinceMs when it came into that state, milliseconds since the epoch
- * @param worker id of the worker process that holds it, empty when none does
- * @param workerPid its process id, 0 when none does
- * @param hypervisor what runs it, like "qemu/tcg", empty when no worker holds it
- * @param guest what is known of its guest
- * @param exitCode what the command returned that it was there for, null while that is not known
- * @param toRun whether it runs, or will by itself, and nothing but a drain has stopped it
- * @param restarts how often in a row it was started by its rules
+ * @param state the label of a {@link VmState}
+ * @param sinceMs when the VM entered that state, in milliseconds since 1970
+ * @param worker the id of the worker process that holds the VM; empty if none does
+ * @param workerPid the worker's process id, or 0
+ * @param hypervisor the hypervisor's label, such as "qemu/tcg"; empty if no worker holds the VM
+ * @param guest the guest's readiness and health
+ * @param exitCode the exit code of the main command; null while it is unknown
+ * @param toRun whether the VM is running or will restart automatically, and nothing but a drain has stopped it
+ * @param restarts the number of consecutive automatic restarts
  * @param id the VM's id; null if it has none, or an older node reports it
  */
 public record VmView(
@@ -31,12 +31,12 @@ public record VmView(
         int restarts,
         String id) {
     public VmView {
-        // What an older version tells.
+        // An older node omits these fields.
         guest = guest == null ? GuestView.NONE : guest;
         hypervisor = hypervisor == null ? "" : hypervisor;
     }
 
-    /** A view without an id. */
+    /** Creates a view without an id. */
     public VmView(
             String name,
             String state,
@@ -66,7 +66,7 @@ public record VmView(
                 null);
     }
 
-    /** As an older version tells it. */
+    /** Creates a view with only the fields that an older node reports. */
     public VmView(
             String name,
             String state,
@@ -81,7 +81,7 @@ public record VmView(
         this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
     }
 
-    /** Whether it is in one of these states. */
+    /** Returns whether the VM is in one of these states. */
     public boolean in(VmState... states) {
         return Arrays.stream(states).anyMatch(one -> one.label().equals(state));
     }

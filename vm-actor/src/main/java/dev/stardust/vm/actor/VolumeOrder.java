@@ -4,30 +4,31 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * What a host is to do with what is in one of its volumes. No VM starts with it meanwhile.
+ * A request to a host to snapshot, create, replace or enlarge one of its volumes. No VM can start with the volume until
+ * the operation has finished.
  *
- * @param sizeMib how large it is to be at least
- * @param content the manifest of what it is to have, hex; null for nothing
+ * @param sizeMib the volume's minimum size
+ * @param content the manifest of the new content, in hex; null for none
  */
 public record VolumeOrder(Verb verb, String volume, int sizeMib, String content, ActorRef<Done> replyTo)
         implements HostActor.Command, ClusterMessage {
-    /** What is done. */
+    /** The volume operations. */
     public enum Verb {
-        /** Makes chunks of what is in it; VMs may read it meanwhile. */
+        /** Stores the volume's content as chunks. VMs may read the volume in the meantime. */
         KEEP,
-        /** Makes one that is not there, with that content. */
+        /** Creates a new volume with the given content. */
         MAKE,
-        /** Gives it that content in place of its own. */
+        /** Replaces the volume's content. */
         REPLACE,
-        /** Gives it that size. */
+        /** Enlarges the volume to the given size. */
         GROW
     }
 
     /**
-     * What became of it.
+     * The result of a volume operation.
      *
-     * @param content the manifest of what was kept, or null
-     * @param inTheWay a VM that has the volume, if it is refused for that; else null
+     * @param content the manifest of the volume's content, or null
+     * @param inTheWay the VM whose use of the volume caused a refusal; otherwise null
      */
     public record Done(VmReply reply, String content, String inTheWay) implements ClusterMessage {}
 }

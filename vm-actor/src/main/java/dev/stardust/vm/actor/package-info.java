@@ -1,2 +1,6 @@
-/** The VMs of a host: an actor for each, and what the host does for them. */
+/**
+ * Runs the VMs of one host: the host actor, one actor per VM, the messages that they accept, and the VM records. The
+ * packages {@code vm.start}, {@code vm.snapshot}, {@code vm.guest} and {@code vm.volume} do the detailed work and never
+ * depend on this package.
+ */
 package dev.stardust.vm.actor;

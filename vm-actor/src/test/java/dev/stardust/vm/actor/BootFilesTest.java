@@ -19,12 +19,12 @@ class BootFilesTest {
     Path folder;
 
     @Test
-    void aBiosLiesBesideTheOtherFilesOfTheVmThatItStarts() throws IOException {
+    void copiesBiosIntoVmDirectory() throws IOException {
         Boot bios = new Boot(null, null, null, BootSpec.Protocol.BIOS, null);
         Extras withCd = Extras.NONE.withCd("ab12");
         ResolvedSpec spec =
                 new ResolvedSpec("pc", 64, Cpus.ONE, bios, List.of(), List.of(), withCd, null, null, null, false, null);
-        Boot started = new BootFiles(folder, null).of(spec, folder, null);
+        Boot started = new BootFiles(folder, null).prepare(spec, folder, null);
         Path copy = folder.resolve("BIOS");
         assertEquals(bios.withFiles(copy.toString(), null), started);
         assertEquals(-1, Files.mismatch(Path.of("/usr/share/seabios/bios-256k.bin"), copy));

@@ -64,7 +64,7 @@ class ConsolesTest {
     }
 
     @Test
-    void whatIsTypedAndPrintedGoesBothWays() throws IOException {
+    void forwardsInputAndOutput() throws IOException {
         assertEquals(3, exchange("s", "ls\n").taken());
         try (SocketChannel guest = console.accept()) {
             assertEquals("ls\n", typed(guest, 3));
@@ -77,7 +77,7 @@ class ConsolesTest {
     }
 
     @Test
-    void aVirtioConsoleComesFirstUnlessTheSerialPortIsAskedFor() throws IOException {
+    void prefersVirtioConsoleUnlessSerialIsRequested() throws IOException {
         Path socket = dir.resolve("web").resolve(Console.SOCKET);
         try (ServerSocketChannel terminal = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             terminal.bind(UnixDomainSocketAddress.of(socket));
@@ -92,7 +92,7 @@ class ConsolesTest {
     }
 
     @Test
-    void consoleThatEndsIsToldAfterItsLastWords() throws IOException {
+    void reportsCloseAfterLastOutput() throws IOException {
         exchange("s", "");
         SocketChannel guest = console.accept();
         print(guest, "bye");
@@ -104,7 +104,7 @@ class ConsolesTest {
     }
 
     @Test
-    void guestThatFetchesNothingTakesOnlyAPart() throws IOException {
+    void acceptsOnlyPartOfInputWhenGuestDoesNotRead() throws IOException {
         String much = "x".repeat(4 << 20);
         int taken = exchange("s", much).taken();
         assertTrue(taken > 0 && taken < much.length(), "taken " + taken);
@@ -112,7 +112,7 @@ class ConsolesTest {
     }
 
     @Test
-    void sessionsAreApart() throws IOException {
+    void keepsSessionsSeparate() throws IOException {
         exchange("a", "");
         try (SocketChannel guestOfA = console.accept()) {
             exchange("b", "");
@@ -126,7 +126,7 @@ class ConsolesTest {
     }
 
     @Test
-    void sessionThatNobodyUsesEnds() throws IOException {
+    void closesIdleSession() throws IOException {
         exchange("idle", "");
         exchange("busy", "");
         try (SocketChannel idle = console.accept();
@@ -141,12 +141,13 @@ class ConsolesTest {
     }
 
     @Test
-    void vmWithoutAConsoleIsAnError() throws IOException {
+    void failsForVmWithoutConsole() throws IOException {
         ConsolePart part = consoles.exchange("other", "s", false, new byte[0])
                 .toCompletableFuture()
                 .join();
-        assertEquals("the console of VM other cannot be reached: it does not run, or has no console", part.error());
+        assertEquals(
+                "cannot connect to the console of VM other: the VM is not running, or has no console", part.error());
         console.close();
-        assertTrue(exchange("s", "").error().startsWith("the console of VM web cannot be reached: "));
+        assertTrue(exchange("s", "").error().startsWith("cannot connect to the console of VM web: "));
     }
 }

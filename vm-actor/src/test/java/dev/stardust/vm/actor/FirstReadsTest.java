@@ -40,7 +40,7 @@ class FirstReadsTest {
 
     private volatile RegistryState state = RegistryState.EMPTY;
 
-    /** That of a cluster of one, as far as it is asked here. */
+    /** A single-node cluster state with only the methods that this test needs. */
     private final Registry registry = (Registry)
             Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Registry.class}, (proxy, call, of) -> {
                 if (call.getName().equals("now")) {
@@ -55,7 +55,7 @@ class FirstReadsTest {
     }
 
     @Test
-    void theFirstStartIsWatchedAndItsReadsAreKeptInTheirOrder(@TempDir Path folder) throws Exception {
+    void recordsReadsOfFirstStartInOrder(@TempDir Path folder) throws Exception {
         try (ChunkStore store = ChunkStore.open(folder)) {
             FirstReads reads = new FirstReads(registry, () -> store, null, 300, ForkJoinPool.commonPool());
             reads.read(ROOT, new int[] {1});
@@ -70,7 +70,7 @@ class FirstReadsTest {
     }
 
     @Test
-    void whatWasReadFirstIsBroughtAsSoonAsAVmIsPlaced(@TempDir Path folder) throws Exception {
+    void prefetchesRecordedReadsWhenVmIsPlaced(@TempDir Path folder) throws Exception {
         try (ChunkStore store = ChunkStore.open(folder.resolve("store"))) {
             byte[] bytes = new byte[1 << 20];
             new Random(1).nextBytes(bytes);

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The shell around {@link GuestCare}, with agents that do as they are told. */
+/** Tests the agent connections against a fake guest agent. */
 @Timeout(60)
 class GuestAgentsTest {
     private static final long LIMIT_S = 20;
@@ -54,9 +54,9 @@ class GuestAgentsTest {
     void open() throws Exception {
         folder = Files.createDirectories(data.resolve("vms").resolve("web"));
         guests = new GuestWork(data, GuestWorkTest.NO_BOOTS);
-        guests.agents().tell(new GuestAgents.Listener() {
+        guests.agents().setListener(new GuestAgents.Listener() {
             @Override
-            public void guestIs(String vm, GuestView view) {
+            public void statusChanged(String vm, GuestView view) {
                 views.add(view);
             }
 
@@ -112,9 +112,9 @@ class GuestAgentsTest {
     }
 
     @Test
-    void theCommandIsStartedWithItsSecretsAndItsEndIsTold() throws Exception {
+    void startsCommandWithSecretsAndReportsExit() throws Exception {
         Path secret = Files.writeString(data.resolve("key"), "hidden");
-        guests.agents().runs("web", spec(workload(Map.of("key", secret.toString()), null)), GuestNetwork.NONE);
+        guests.agents().vmRunning("web", spec(workload(Map.of("key", secret.toString()), null)), GuestNetwork.NONE);
         Thread.sleep(300); // The guest boots.
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
             assertEquals(new GuestView(true, ""), next(views));
@@ -122,17 +122,17 @@ class GuestAgentsTest {
             assertEquals(List.of("set time", "status", "start serve", "attach"), agent.asked());
             assertEquals(Map.of("key", "hidden"), agent.secrets());
             for (int i = 0; i < 100; i++) {
-                agent.write("x".repeat(1_000)); // What nobody looks at holds nothing up.
+                agent.write("x".repeat(1_000)); // Output without an attached client must not block the command.
             }
             agent.end(3);
-            assertEquals("3 the command ended with code 3", next(ends));
+            assertEquals("3 the command exited with code 3", next(ends));
         }
     }
 
     @Test
-    void aConnectionThatIsLostIsMadeAgainAndTheCommandIsNotStartedTwice() throws Exception {
+    void reconnectsWithoutStartingCommandTwice() throws Exception {
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
-            guests.agents().runs("web", spec(workload(Map.of(), null)), GuestNetwork.NONE);
+            guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestNetwork.NONE);
             assertEquals(new GuestView(true, ""), next(views));
             until("it is followed", () -> agent.asked().contains("attach"));
             agent.hangUp();
@@ -143,17 +143,17 @@ class GuestAgentsTest {
                     List.of("set time", "status", "start serve", "attach", "set time", "status", "attach"),
                     agent.asked());
             agent.end(0);
-            assertEquals("0 the command ended with code 0", next(ends));
+            assertEquals("0 the command exited with code 0", next(ends));
         }
     }
 
     @Test
-    void aCommandThatTheGuestDoesNotHaveEndsWith127() throws Exception {
+    void missingCommandExitsWith127() throws Exception {
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
             agent.refuse(2);
             var waiting = guests.agents().agent("web", true, 20_000).toCompletableFuture();
-            guests.agents().runs("web", spec(workload(Map.of(), null)), GuestNetwork.NONE);
-            assertEquals("127 the command cannot be started: refused", next(ends));
+            guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestNetwork.NONE);
+            assertEquals("127 cannot start the command: refused", next(ends));
             ExecutionException told =
                     assertThrows(ExecutionException.class, () -> waiting.get(LIMIT_S, TimeUnit.SECONDS));
             assertEquals(127, ((CommandException) told.getCause()).code());
@@ -161,20 +161,20 @@ class GuestAgentsTest {
     }
 
     @Test
-    void aSecretThatIsNotThereEndsTheVm() throws Exception {
+    void missingSecretStopsVm() throws Exception {
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
-            guests.agents().runs("web", spec(workload(Map.of("key", "/no/such/file"), null)), GuestNetwork.NONE);
+            guests.agents().vmRunning("web", spec(workload(Map.of("key", "/no/such/file"), null)), GuestNetwork.NONE);
             String end = next(ends);
-            assertTrue(end.startsWith("125 the command cannot be started: the secret key (/no/such/file)"), end);
+            assertTrue(end.startsWith("125 cannot start the command: cannot read secret key (/no/such/file)"), end);
             assertEquals(-1, agent.asked().indexOf("start serve"));
         }
     }
 
     @Test
-    void healthIsAskedForAndTold() throws Exception {
+    void runsHealthCheckAndReportsResult() throws Exception {
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
             guests.agents()
-                    .runs(
+                    .vmRunning(
                             "web",
                             spec(workload(Map.of(), new HealthCheck(List.of("check"), 1, 5, 1))),
                             GuestNetwork.NONE);
@@ -186,7 +186,7 @@ class GuestAgentsTest {
     }
 
     @Test
-    void aHealthCommandRunsLikeTheWorkloadAndABuiltInProbeAsRoot() {
+    void runsHealthCommandLikeWorkloadAndBuiltInProbeAsRoot() {
         Function<String, GuestCommand> check = program -> GuestAgents.healthCommand(new Workload(
                 List.of("serve"),
                 Map.of("V", "1"),
@@ -202,20 +202,20 @@ class GuestAgentsTest {
     }
 
     @Test
-    void aGuestsSocketsLeadToItsAgentToo() throws Exception {
+    void connectsToAgentOverVsock() throws Exception {
         Path agentSide = data.resolve("agent");
         Path socket = folder.resolve(AgentSocket.VSOCK);
         try (FakeAgent agent = new FakeAgent(agentSide);
                 ServerSocketChannel vsock = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             vsock.bind(UnixDomainSocketAddress.of(socket));
-            guests.agents().runs("web", spec(null), GuestNetwork.NONE);
+            guests.agents().vmRunning("web", spec(null), GuestNetwork.NONE);
             // The guest refuses while it boots.
             vsock.accept().close();
             try (SocketChannel host = vsock.accept();
                     SocketChannel guest = SocketChannel.open(UnixDomainSocketAddress.of(agentSide))) {
                 ByteBuffer asked = ByteBuffer.allocate("CONNECT 5252\n".length());
                 while (asked.hasRemaining() && host.read(asked) >= 0) {
-                    // Until all is there.
+                    // Read the whole request.
                 }
                 assertEquals("CONNECT 5252\n", new String(asked.array(), StandardCharsets.US_ASCII));
                 host.write(ByteBuffer.wrap("OK 1024\n".getBytes(StandardCharsets.US_ASCII)));
@@ -225,7 +225,7 @@ class GuestAgentsTest {
                 until("its clock is set", () -> agent.asked().contains("set time"));
                 guests.agents().shutDown("web", null).toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
                 assertEquals(List.of("set time", "shut down"), agent.asked());
-                guests.agents().ends("web", "stopped");
+                guests.agents().vmStopped("web", "stopped");
                 there.join();
                 back.join();
             }
@@ -245,7 +245,7 @@ class GuestAgentsTest {
                 }
                 to.shutdownOutput();
             } catch (java.io.IOException e) {
-                // The other end is gone.
+                // The peer has closed the connection.
             }
         });
         pump.start();
@@ -253,21 +253,21 @@ class GuestAgentsTest {
     }
 
     @Test
-    void aVmWithoutAgentSaysSoAndOneThatEndsWhy() throws Exception {
-        guests.agents().runs("web", spec(null), GuestNetwork.NONE);
+    void reportsMissingAgentAndReasonForStop() throws Exception {
+        guests.agents().vmRunning("web", spec(null), GuestNetwork.NONE);
         ExecutionException none = assertThrows(ExecutionException.class, () -> guests.agents()
                 .agent("web", false, 20_000)
                 .toCompletableFuture()
                 .get(LIMIT_S, TimeUnit.SECONDS));
-        assertTrue(none.getMessage().contains("no agent runs in the guest of VM web"), none.getMessage());
+        assertTrue(none.getMessage().contains("VM web has no guest agent"), none.getMessage());
         var waiting = guests.agents().agent("other", true, 20_000).toCompletableFuture();
-        guests.agents().ends("other", "VM other is failed: no memory");
+        guests.agents().vmStopped("other", "VM other is failed: no memory");
         ExecutionException ended = assertThrows(ExecutionException.class, () -> waiting.get(LIMIT_S, TimeUnit.SECONDS));
         assertTrue(ended.getMessage().contains("no memory"), ended.getMessage());
         ExecutionException late = assertThrows(ExecutionException.class, () -> guests.agents()
                 .agent("nobody", false, 50)
                 .toCompletableFuture()
                 .get(LIMIT_S, TimeUnit.SECONDS));
-        assertTrue(late.getMessage().contains("does not answer"), late.getMessage());
+        assertTrue(late.getMessage().contains("does not respond"), late.getMessage());
     }
 }

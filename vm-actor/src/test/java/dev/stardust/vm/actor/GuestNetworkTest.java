@@ -34,7 +34,7 @@ final class GuestNetworkTest {
     }
 
     @Test
-    void eachNatInterfaceOfEachVmHasItsOwnMacAndKeepsItsIpAddress() {
+    void natInterfacesGetUniqueMacsAndKeepIpAddress() {
         GuestNetwork network = GuestNetwork.NONE.withUserNetworks(vm("a", NAT, NAT));
         assertEquals(2, Set.copyOf(network.macs()).size());
         assertNull(network.address());
@@ -42,14 +42,14 @@ final class GuestNetworkTest {
     }
 
     @Test
-    void aChosenMacAndThatOfAVmWithoutAnIdStay() {
+    void keepsExplicitMacAndMacOfVmWithoutId() {
         Nic chosen = new Nic(null, "02:00:00:00:00:07", 1500, 0, List.of(), null);
         assertEquals(chosen.mac(), GuestNetwork.userMac(vm("a", chosen), 0));
         assertEquals("02:53:44:00:00:00", GuestNetwork.userMac(vm(null, NAT), 0));
     }
 
     @Test
-    void theMacOfABridgedInterfaceIsNotGivenToTheNatInterfaceBeforeIt() {
+    void doesNotGiveBridgedMacToPrecedingNatInterface() {
         ResolvedSpec spec = vm("a", NAT, new Nic("br0", null, 1500, 0, List.of(), null));
         GuestNetwork ofHost = new GuestNetwork(List.of("02:00:00:00:00:08"), LinuxWords.DHCP);
         assertEquals(

@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Sessions and copies with the real agent, which listens in the folder of a VM as if a machine had made its socket. */
+/**
+ * Tests exec sessions and file copies against the real guest agent, which runs on the host and listens in a VM's
+ * directory.
+ */
 @Timeout(60)
 class GuestWorkTest {
     private static final long LIMIT_S = 20;
@@ -39,7 +42,7 @@ class GuestWorkTest {
     @TempDir
     static Path built;
 
-    /** No start is ever kept. */
+    /** Never caches a boot. */
     static final SavedBoots NO_BOOTS = new SavedBoots(null, false);
 
     private static Path program;
@@ -66,7 +69,7 @@ class GuestWorkTest {
                 .start();
         guests = new GuestWork(data, NO_BOOTS, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) + aheadMs.get());
         GuestAgentsTest.until("the agent listens", () -> ListeningSockets.has(socket));
-        guests.agents().runs("web", GuestAgentsTest.spec(null), GuestNetwork.NONE);
+        guests.agents().vmRunning("web", GuestAgentsTest.spec(null), GuestNetwork.NONE);
     }
 
     @AfterEach
@@ -104,7 +107,7 @@ class GuestWorkTest {
         return await(guests.sessions().fetch("web", id));
     }
 
-    /** All that comes until the end, errors in brackets. */
+    /** Returns all output until the command exits, with standard error in brackets. */
     private String all(String id, int code) throws Exception {
         StringBuilder said = new StringBuilder();
         GuestPart part = fetch(id);
@@ -118,7 +121,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void aCommandHasInputOutputErrorsAndACode() throws Exception {
+    void forwardsInputOutputErrorsAndExitCode() throws Exception {
         begin("s", order(true, 0, "sh", "-c", "read x; echo $A $x; sleep 0.1; echo bad >&2; exit 7"));
         put("s", "typed\n", true, 0);
         assertEquals("b typed\n[bad\n]", all("s", 7));
@@ -126,7 +129,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void aTerminalHasASizeThatChangesAndControlCInterrupts() throws Exception {
+    void resizesTerminalAndInterruptsOnControlC() throws Exception {
         begin("t", order(true, 91, "sh", "-c", "stty size; read x; stty size; exec sleep 100"));
         StringBuilder said = new StringBuilder();
         GuestAgentsTest.until(
@@ -145,7 +148,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void signalsEndACommandAndTheCodeTellsSo() throws Exception {
+    void reportsSignalInExitCode() throws Exception {
         begin("s", order(false, 0, "sleep", "1000"));
         GuestAgentsTest.until("it runs", () -> fetch("s").started());
         put("s", "", false, 15);
@@ -153,7 +156,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void whatCannotBeStartedIsToldAsShellsDo() throws Exception {
+    void mapsStartFailuresToShellExitCodes() throws Exception {
         begin("none", order(false, 0, "no-such-program"));
         GuestPart none = fetch("none");
         assertEquals(127, none.code());
@@ -165,7 +168,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void aCommandWhoseOutputNobodyFetchesStandsStillAndGoesOn() throws Exception {
+    void blocksCommandUntilOutputIsFetched() throws Exception {
         begin("s", order(false, 0, "sh", "-c", "head -c 3000000 /dev/zero; echo end >&2"));
         Thread.sleep(300);
         long length = 0;
@@ -178,7 +181,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void inputThatNobodyReadsIsTakenOnlyInPart() throws Exception {
+    void limitsUnreadInput() throws Exception {
         begin("s", order(true, 0, "sh", "-c", "sleep 2; wc -c"));
         byte[] piece = new byte[PART];
         Arrays.fill(piece, (byte) 'x');
@@ -195,7 +198,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void anIdleSessionEndsAndItsCommandWithIt() throws Exception {
+    void closesIdleSessionAndKillsItsCommand() throws Exception {
         begin("s", order(false, 0, "sh", "-c", "echo $$; exec sleep 1000"));
         StringBuilder said = new StringBuilder();
         GuestAgentsTest.until(
@@ -211,15 +214,15 @@ class GuestWorkTest {
     }
 
     @Test
-    void whoeverLooksOnSeesTheWholeCommandOfTheVmAndItsEndWaitsForThem() throws Exception {
+    void attachedClientGetsAllOutputBeforeVmStops() throws Exception {
         Path folder = Files.createDirectories(data.resolve("vms").resolve("job"));
         GuestOrder lookOn = new GuestOrder(List.of(), Map.of(), null, null, 0, 0, true, true);
-        // Before the VM is there.
+        // Attach before the VM exists.
         assertEquals("", guests.sessions().begin("job", "s", lookOn, WAIT_MS).error());
         assertFalse(await(guests.sessions().fetch("job", "s")).started());
         try (FakeAgent fake = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
             guests.agents()
-                    .runs(
+                    .vmRunning(
                             "job",
                             GuestAgentsTest.spec(
                                     new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null)),
@@ -231,7 +234,7 @@ class GuestWorkTest {
             GuestAgentsTest.until("it reads", () -> fake.typed().equals("in"));
             fake.write("out");
             fake.end(5);
-            CompletionStage<Void> seenOff = guests.sessions().seenOff("job");
+            CompletionStage<Void> seenOff = guests.sessions().exitDelivered("job");
             assertFalse(seenOff.toCompletableFuture().isDone());
             ByteArrayOutputStream out = new ByteArrayOutputStream();
             GuestPart part = await(guests.sessions().fetch("job", "s"));
@@ -285,16 +288,16 @@ class GuestWorkTest {
     }
 
     @Test
-    void aFileGoesToTheGuestInPartsAndGoesOnWhereItBrokeOff() throws Exception {
+    void resumesInterruptedCopyToGuest() throws Exception {
         Path source = sparse();
         Path target = data.resolve("in-guest");
         CopyOrder order = new CopyOrder(true, target.toString(), "me", Files.size(source), 0750, 1_700_000_000_000L);
         assertEquals(0, await(guests.copies().begin("web", "a", order, WAIT_MS)).offset());
         step("a", CopyStep.What.PUT, 0, bytes(source, 0));
-        // Who began it is gone; the same file again.
+        // The first client is gone, and another copies the same file.
         long at = await(guests.copies().begin("web", "b", order, WAIT_MS)).offset();
         assertEquals(PART, at);
-        assertTrue(step("a", CopyStep.What.PUT, 0, new byte[1]).error().contains("given up"));
+        assertTrue(step("a", CopyStep.What.PUT, 0, new byte[1]).error().contains("has expired"));
         for (; at < Files.size(source); at += PART) {
             byte[] part = bytes(source, at);
             if (!Arrays.equals(part, new byte[part.length])) {
@@ -313,7 +316,7 @@ class GuestWorkTest {
     }
 
     @Test
-    void aFileComesFromTheGuestWithItsHolesAndMode() throws Exception {
+    void copiesFromGuestWithHolesAndMode() throws Exception {
         Path source = sparse();
         CopyOrder order = new CopyOrder(false, source.toString(), "", 0, 0, 0);
         assertEquals(
@@ -338,22 +341,22 @@ class GuestWorkTest {
     }
 
     @Test
-    void whatCannotBeCopiedSaysWhy() throws Exception {
+    void reportsWhyCopyFailed() throws Exception {
         CopyOrder missing = new CopyOrder(false, "/no/such/file", "", 0, 0, 0);
         await(guests.copies().begin("web", "a", missing, WAIT_MS));
         assertTrue(finished("a").error().contains("/no/such/file"));
         CopyOrder small = new CopyOrder(true, data.resolve("x").toString(), "me", 10, 0644, 0);
         await(guests.copies().begin("web", "b", small, WAIT_MS));
-        assertTrue(step("b", CopyStep.What.PUT, 8, new byte[4]).error().contains("of a file of 10 bytes"));
+        assertTrue(step("b", CopyStep.What.PUT, 8, new byte[4]).error().contains("in a file of 10 bytes"));
         assertTrue(step("b", CopyStep.What.PUT, Long.MAX_VALUE, new byte[4])
                 .error()
-                .contains("of a file of 10"));
-        assertTrue(step("b", CopyStep.What.PUT, -1, new byte[4]).error().contains("of a file of 10"));
-        assertTrue(step("other", CopyStep.What.GET, 0, new byte[0]).error().contains("begin again"));
+                .contains("in a file of 10"));
+        assertTrue(step("b", CopyStep.What.PUT, -1, new byte[4]).error().contains("in a file of 10"));
+        assertTrue(step("other", CopyStep.What.GET, 0, new byte[0]).error().contains("Run the copy again"));
     }
 
     @Test
-    void filesThatNobodyCameBackForGo() throws Exception {
+    void expiresSpoolFilesByChangeTime() throws Exception {
         Path folder = Files.createDirectories(data.resolve("copies"));
         Path left = Files.writeString(folder.resolve("left"), "x");
         CopyOrder any = new CopyOrder(true, "/x", "me", 1, 0644, 0);

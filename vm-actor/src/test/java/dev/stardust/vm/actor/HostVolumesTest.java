@@ -57,7 +57,7 @@ class HostVolumesTest {
     }
 
     @Test
-    void aNewVolumeIsASoundEmptyExt4ThatTakesLittleRoom() throws IOException {
+    void newVolumeIsValidEmptySparseExt4() throws IOException {
         Path exported = data.resolve("exported");
         try (VolumeBlockBackend disk = open(volumes.disk(mount(false, 64)))) {
             assertEquals(64L * MIB, disk.sizeBytes());
@@ -75,7 +75,7 @@ class HostVolumesTest {
     }
 
     @Test
-    void whatWasWrittenIsReadByTheNextOnesAndByWhoOnlyReads() throws IOException {
+    void writesAreVisibleToLaterWritersAndReaders() throws IOException {
         NativeBuffer block = new NativeBuffer(4096);
         byte[] text = "kept".getBytes(StandardCharsets.UTF_8);
         NativeBuffer.copy(text, 0, block.address(), text.length);
@@ -103,14 +103,14 @@ class HostVolumesTest {
     }
 
     @Test
-    void aLargerSizeThanItHasIsRefused() throws IOException {
+    void rejectsSizeLargerThanVolume() throws IOException {
         volumes.disk(mount(false, 64));
         IOException other = assertThrows(IOException.class, () -> volumes.disk(mount(false, 65)));
         assertTrue(other.getMessage().contains("has 64 MiB"), other.getMessage());
     }
 
     @Test
-    void nothingIsLeftOfADeletedOneNorOfOneThatWasHalfMade() throws IOException {
+    void removesDeletedAndPartlyCreatedVolumes() throws IOException {
         volumes.disk(mount(false, 64));
         volumes.delete("data");
         volumes.delete("data");
@@ -123,7 +123,7 @@ class HostVolumesTest {
     }
 
     @Test
-    void oneThatWasBeingReplacedIsTheOldOrTheNewOneAfterACrash() throws IOException {
+    void replacementIsAtomicAcrossCrash() throws IOException {
         volumes.disk(mount(false, 64));
         Path replaced = data.resolve("volumes/.replaced-data");
         Files.move(data.resolve("volumes/data"), replaced);

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class HypervisorsTest {
     private static final StoredFile FILE = new StoredFile("aa", 1, "bb");
 
-    /** What a VM starts. */
+    /** The kinds of guest. */
     private enum Guest {
         TEST_GUEST,
         IMAGE,
@@ -35,7 +35,7 @@ class HypervisorsTest {
         BASE
     }
 
-    /** A host whose KVM is {@code none}, {@code small} (no Linux) or {@code whole}. */
+    /** Returns a host whose KVM is {@code none}, {@code small} (cannot run Linux) or {@code whole}. */
     private static Hypervisors host(String kvm, boolean qemu) {
         boolean usable = !kvm.equals("none");
         return new Hypervisors(
@@ -67,12 +67,12 @@ class HypervisorsTest {
 
     @ParameterizedTest
     @CsvSource({
-        // What is asked for is taken.
+        // An explicit choice is honored.
         "whole, true,  IMAGE,       KVM,  KVM",
         "whole, true,  IMAGE,       QEMU, QEMU",
         "small, true,  IMAGE,       KVM,  KVM",
         "small, true,  BASE,        QEMU, QEMU",
-        // Linux goes to a KVM that runs it, else to QEMU.
+        // Linux runs on KVM if that KVM supports it, otherwise on QEMU.
         "whole, true,  IMAGE,       AUTO, KVM",
         "whole, true,  CD,          AUTO, KVM",
         "whole, true,  LINUX_FILE,  AUTO, KVM",
@@ -81,7 +81,7 @@ class HypervisorsTest {
         "small, true,  LINUX_FILE,  AUTO, QEMU",
         "none,  true,  IMAGE,       AUTO, QEMU",
         "none,  true,  ABSENT_FILE, AUTO, QEMU",
-        // Without a QEMU any KVM is tried.
+        // Without QEMU, any KVM is tried.
         "small, false, IMAGE,       AUTO, KVM",
         // Small kernels and the test guest stay on any KVM.
         "small, true,  TEST_GUEST,  AUTO, KVM",
@@ -90,19 +90,18 @@ class HypervisorsTest {
         "whole, true,  TEST_GUEST,  QEMU, QEMU",
         "none,  true,  TEST_GUEST,  AUTO, QEMU",
     })
-    void theBestThatThereIsIsChosen(String kvm, boolean qemu, Guest guest, Hypervisor wanted, Hypervisor chosen) {
+    void choosesBestAvailableHypervisor(String kvm, boolean qemu, Guest guest, Hypervisor wanted, Hypervisor chosen) {
         assertEquals(chosen, host(kvm, qemu).choose(vm(guest, wanted)));
     }
 
     @ParameterizedTest
     @CsvSource({
         "none,  true,  IMAGE,      KVM,  no /dev/kvm",
-        "none,  false, IMAGE,      AUTO, and no QEMU: install qemu-system-x86",
+        "none,  false, IMAGE,      AUTO, QEMU is not usable either: install qemu-system-x86",
         "none,  false, TEST_GUEST, AUTO, no /dev/kvm",
         "whole, false, IMAGE,      QEMU, install qemu-system-x86",
     })
-    void whatCannotRunHereIsRefusedWithTheReason(
-            String kvm, boolean qemu, Guest guest, Hypervisor wanted, String reason) {
+    void reportsWhyNoHypervisorFits(String kvm, boolean qemu, Guest guest, Hypervisor wanted, String reason) {
         var refusal =
                 assertThrows(IllegalStateException.class, () -> host(kvm, qemu).choose(vm(guest, wanted)));
         assertTrue(refusal.getMessage().contains(reason), refusal::getMessage);
@@ -110,7 +109,7 @@ class HypervisorsTest {
     }
 
     @Test
-    void whatMayNotBeUsedIsNotEvenLookedAt() {
+    void doesNotProbeForbiddenHypervisor() {
         Hypervisors qemu = Hypervisors.find(
                 Hypervisor.QEMU,
                 () -> {
@@ -126,7 +125,7 @@ class HypervisorsTest {
     }
 
     @Test
-    void theRegistryIsToldWhatThereIs() {
+    void listsUsableHypervisors() {
         assertEquals(
                 List.of(Hypervisor.KVM, Hypervisor.QEMU), host("small", true).usable());
         assertEquals(List.of(Hypervisor.QEMU), host("none", true).usable());

@@ -53,7 +53,7 @@ final class InventoryTest {
     }
 
     @Test
-    void aRunningMachineThatIsPlacedHereIsTakenUp() {
+    void adoptsRunningMachinePlacedHere() {
         takenUp(
                 VmState.RUNNING,
                 true,
@@ -61,7 +61,7 @@ final class InventoryTest {
     }
 
     @Test
-    void aMachineThatIsPlacedElsewhereIsDiscarded() {
+    void discardsMachinePlacedElsewhere() {
         Step discard = new Step.Discard("vm");
         assertEquals(
                 discard, plan(record(VmState.RUNNING, 3), machine(Phase.RUNNING, 3, ""), new Placement("other", 4)));
@@ -69,14 +69,14 @@ final class InventoryTest {
     }
 
     @Test
-    void aMachineOfAnOlderEpochIsDiscarded() {
+    void discardsMachineOfOlderEpoch() {
         assertEquals(
                 new Step.Discard("vm"),
                 plan(record(VmState.RUNNING, 3), machine(Phase.RUNNING, 3, ""), new Placement("me", 5)));
     }
 
     @Test
-    void whatIsInFlightIsLeftToTheMigrationWhateverThePlacement() {
+    void leavesMigratingVmToMigrationRecovery() {
         Placement moved = new Placement("other", 4);
         takenUp(
                 VmState.OUTGOING,
@@ -89,7 +89,7 @@ final class InventoryTest {
     }
 
     @Test
-    void aVmWhoseWorkerIsGoneHasFailed() {
+    void marksVmWithoutWorkerAsFailed() {
         Step.TakeUp up = (Step.TakeUp) plan(record(VmState.RUNNING, 3), null, new Placement("me", 3));
         assertEquals(VmState.FAILED, up.state());
         assertEquals(Inventory.DIED, up.record().reason());
@@ -102,28 +102,31 @@ final class InventoryTest {
     }
 
     @Test
-    void whatCameButNeverRanIsLeftToTheMigration() {
+    void leavesIncomingVmThatNeverRanToMigrationRecovery() {
         takenUp(VmState.INCOMING, false, plan(record(VmState.INCOMING, 4), null, new Placement("me", 4)));
     }
 
     @Test
-    void filesOfAVmThatMovedAwayAreDiscarded() {
+    void discardsFilesOfMigratedVm() {
         assertEquals(new Step.Discard("vm"), plan(record(VmState.RUNNING, 3), null, new Placement("other", 4)));
     }
 
     @Test
-    void aVmThatWasPlacedHereButNeverCameHasFailedAndSaysSo() {
+    void marksPlacedButNeverStartedVmAsFailed() {
         Step.TakeUp up = (Step.TakeUp) plan(null, null, new Placement("me", 1));
         assertEquals(VmState.FAILED, up.state());
-        assertEquals("it was never started here", up.record().reason());
+        assertEquals("it was never started on this host", up.record().reason());
     }
 
     @Test
-    void aMachineNobodyHasARecordOfIsDiscarded() {
+    void discardsMachineWithoutRecord() {
         assertEquals(new Step.Discard("vm"), plan(null, machine(Phase.RUNNING, 1, ""), new Placement("me", 1)));
     }
 
-    /** Where a VM is once this host, which has it at epoch 2, has told a recovered registry that knew it there, or not at all. */
+    /**
+     * Returns the VM's placement after this host, which has the VM at epoch 2, has reclaimed it. {@code known} is the
+     * placement in the recovered cluster state, or null.
+     */
     private static String reclaimed(String reclaim, Placement known) {
         List<Op> before = new ArrayList<>(List.of(Kind.RECLAIMS.put("me", reclaim)));
         if (known != null) {
@@ -141,7 +144,7 @@ final class InventoryTest {
     }
 
     @Test
-    void aRecoveredRegistryLosesNoVmOfAHostAndALateHostTakesNoneFromOthers() {
+    void recoveryKeepsAllVmsAndLateHostTakesNoneFromOthers() {
         for (String reclaim : List.of("", Inventory.LATE)) {
             assertEquals("me 2", reclaimed(reclaim, null));
             assertEquals("me 2", reclaimed(reclaim, new Placement("me", 5)));
@@ -152,7 +155,7 @@ final class InventoryTest {
     }
 
     @Test
-    void aRestoredBackupAdoptsTheDisksThatAHostHasByNow() {
+    void restoredBackupAdoptsCurrentDisksOfHost() {
         Disk image = new Disk("image", false, null);
         VmEntry backedUp = new VmEntry(SPEC.withSystem(List.of(image), null, null), "d", "", null, null);
         Disk onCachedBoot = new Disk("booted", false, null, null, "image");
@@ -174,7 +177,7 @@ final class InventoryTest {
         RegistryState state = RegistryState.EMPTY
                 .apply(1, 1, new Txn("backup", List.of(), backup))
                 .state();
-        VmRecord record = record(VmState.RUNNING, 2).madeOf(SPEC.withSystem(List.of(onHost), null, null));
+        VmRecord record = record(VmState.RUNNING, 2).withSpec(SPEC.withSystem(List.of(onHost), null, null));
         Change<Void> change = Inventory.reclaim("me", Map.of("vm", record), Picture.of(state));
         return Picture.of(state.apply(1, 2, new Txn("reclaim", change.when(), change.then()))
                         .state())

@@ -20,7 +20,7 @@ class LinuxWordsTest {
     private static final String FIRST = "console=ttyS0 quiet loglevel=1 panic=-1 stardust.host=web ";
     private static final StoredFile FILE = new StoredFile("aa", 1, "bb");
 
-    /** A VM of an image. */
+    /** Returns the spec of a VM that boots from an image. */
     private static ResolvedSpec spec(StoredFile initrd, String init, String imagesWords, String own, boolean readOnly) {
         return new ResolvedSpec(
                 "web",
@@ -41,14 +41,14 @@ class LinuxWordsTest {
     }
 
     @Test
-    void theGuestLearnsTheIdOfItsVmButCachedBootsDoNotDependOnIt() {
+    void passesVmIdButOmitsItFromBootKey() {
         ResolvedSpec spec = spec(null, "agent", "", "", false);
         assertTrue(LinuxWords.of(spec.withId("0123"), null).contains(" stardust.id=0123 "));
-        assertEquals(LinuxWords.ofAny(spec, null), LinuxWords.ofAny(spec.withId("0123"), null));
+        assertEquals(LinuxWords.withoutIdentity(spec, null), LinuxWords.withoutIdentity(spec.withId("0123"), null));
     }
 
     @Test
-    void ourInitrdIsToldTheRootItsTypeAndWhatRunsFirst() {
+    void passesRootTypeAndInitToBuiltInInitrd() {
         assertEquals(
                 FIRST + "stardust.root=/dev/vda stardust.rootfstype=ext4 stardust.init=agent",
                 LinuxWords.of(spec(null, "agent", "", "", false), null));
@@ -59,20 +59,20 @@ class LinuxWordsTest {
     }
 
     @Test
-    void anImagesOwnInitrdIsEnteredByTheAgentAndFindsTheRootItself() {
+    void runsAgentFirstInInitrdOfImage() {
         assertEquals(
                 FIRST + "rdinit=/stardust-agent root=/dev/vda rootfstype=ext4 rw stardust.ip=dhcp",
                 LinuxWords.of(spec(FILE, "/sbin/init", "", "", false), LinuxWords.DHCP));
     }
 
     @Test
-    void theWordsOfWhoeverRunsTheVmAreLastSoThatTheyCount() {
+    void putsUserParametersLast() {
         String words = LinuxWords.of(spec(null, "agent", "nosmt panic=5", "panic=9 debug", false), null);
         assertTrue(words.endsWith(" nosmt panic=5 panic=9 debug"), words);
     }
 
     @Test
-    void anAddressOfTheirOwnReplacesTheHosts() {
+    void userAddressReplacesAssignedAddress() {
         String own = "stardust.ip=192.168.7.2/24,192.168.7.1,192.168.7.1";
         String words = LinuxWords.of(spec(null, "agent", "", own, false), LinuxWords.DHCP);
         assertTrue(words.endsWith(" " + own), words);
@@ -80,7 +80,7 @@ class LinuxWordsTest {
     }
 
     @Test
-    void whatIsNotKnownIsNoWord() {
+    void omitsUnknownValues() {
         ResolvedSpec known = spec(null, "agent", "", "", false);
         ResolvedSpec bare = new ResolvedSpec(
                 "web",

@@ -31,7 +31,7 @@ class LocalVmHostTest {
                 data, null, new VmDisks(data, null, null, null, null, null), null, null, null, null, Runnable::run);
     }
 
-    /** A VM that is stopped here, with a file of its own. */
+    /** Creates a stopped VM with one file. */
     private void keep(String vm) throws IOException {
         ResolvedSpec spec = new ResolvedSpec(
                 vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
@@ -41,7 +41,7 @@ class LocalVmHostTest {
         Files.writeString(data.resolve("vms").resolve(vm).resolve("serial.log"), "text");
     }
 
-    /** As a process leaves it that is killed in the middle of a deletion. */
+    /** Creates the files that remain when a node is killed during a deletion. */
     private void halfDeleted(String vm) throws IOException {
         keep(vm);
         Files.delete(data.resolve("records").resolve(vm).resolve("vm.json"));
@@ -54,7 +54,7 @@ class LocalVmHostTest {
     }
 
     @Test
-    void whatAKilledDeletionLeftIsRemovedAtTheNextStart() throws IOException {
+    void removesLeftoversOfInterruptedDeletion() throws IOException {
         keep("kept");
         halfDeleted("half");
         host().removeLeftovers(Set.of());
@@ -65,7 +65,7 @@ class LocalVmHostTest {
     }
 
     @Test
-    void aVmThatRunsOrWhoseRecordIsDamagedKeepsItsFolder() throws IOException {
+    void keepsDirectoryOfRunningVmAndOfDamagedRecord() throws IOException {
         halfDeleted("running");
         keep("damaged");
         Files.writeString(data.resolve("records/damaged/vm.json"), "?");
@@ -74,7 +74,7 @@ class LocalVmHostTest {
     }
 
     @Test
-    void aDetachedDiskIsDiscardedOnlyIfAnotherTakesItsPlace() throws IOException {
+    void discardsDetachedDiskOnlyIfReplaced() throws IOException {
         keep("vm");
         Path folder = data.resolve("vms/vm");
         String image;
@@ -91,7 +91,7 @@ class LocalVmHostTest {
         ResolvedSpec other = same.withSystem(List.of(new Disk("other", false, null)), null, null);
 
         VmDisks.discardDetached(records, same, folder);
-        records.save(detached.madeOf(same));
+        records.save(detached.withSpec(same));
         VmDisks.discardDetached(records, other, folder); // An attached disk that grows.
         assertTrue(Files.exists(delta));
 
@@ -101,7 +101,7 @@ class LocalVmHostTest {
     }
 
     @Test
-    void aHostWithoutVmsHasNothingToRemove() throws IOException {
+    void cleanupSucceedsOnEmptyHost() throws IOException {
         host().removeLeftovers(Set.of());
     }
 }

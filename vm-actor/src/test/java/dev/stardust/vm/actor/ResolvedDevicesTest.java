@@ -40,20 +40,20 @@ class ResolvedDevicesTest {
     }
 
     @Test
-    void whatIsInTheCdDriveIsNamedByItsManifest() {
+    void resolvesCdToItsManifest() {
         assertEquals("ab12", resolve("cd: disc").extras().cd());
         ClusterException missing = assertThrows(ClusterException.class, () -> resolve("cd: other"));
         assertTrue(missing.getMessage().contains("there are disc"), missing.getMessage());
     }
 
     @Test
-    void onlyAVmWithVsockIsGivenAWorkerOfItsOwnUnasked() {
+    void onlyVsockImpliesDedicatedWorker() {
         assertTrue(resolve("vsock: true").strict());
         assertFalse(resolve("rng: true, balloon: true").strict());
     }
 
     @Test
-    void networksAndDevicesComeThroughTheRegistryAndTheRecord() {
+    void networksAndDevicesSurviveSerialization() {
         VmSpec spec = spec("networks: [{ports: [80:8080], limit: 5Mbit}], rng: true, cd: disc, isoEntry: '2'");
         ResolvedSpec resolved = ResolvedSpec.of(spec, IMAGES, Map.of(), Kernels.NONE, SIZES);
         assertEquals(resolved, Json.read(Json.write(resolved), ResolvedSpec.class));
@@ -70,13 +70,13 @@ class ResolvedDevicesTest {
                 "isoEntry: '2', cd: disc, boot: bios",
                 "isoEntry: '2', cd: disc, kernel: /k"
             })
-    void onlyWhatIsInTheDriveIsStartedFromThere(String fields) {
+    void rejectsInvalidCdBootOptions(String fields) {
         SpecException refused = assertThrows(SpecException.class, () -> spec(fields));
         assertTrue(refused.getMessage().contains("cd"), refused.getMessage());
     }
 
     @Test
-    void aVmThatABiosStartsComesThroughTheRegistryAndIsNeitherSavedNorMoved() {
+    void biosVmSurvivesSerializationButCannotBeSaved() {
         VmSpec spec = spec("boot: bios, cd: disc");
         assertEquals(BootSpec.Protocol.BIOS, spec.boot().protocol());
         ResolvedSpec resolved = ResolvedSpec.of(spec, IMAGES, Map.of(), Kernels.NONE, SIZES);
@@ -88,7 +88,7 @@ class ResolvedDevicesTest {
     }
 
     @Test
-    void aVmWithoutAnAgentHasNoVolumes() {
+    void rejectsVolumesWithoutGuestAgent() {
         ClusterException refused =
                 assertThrows(ClusterException.class, () -> resolve("volumes: [{name: data, path: /data}]"));
         assertTrue(refused.getMessage().contains("volumes"), refused.getMessage());
@@ -96,7 +96,7 @@ class ResolvedDevicesTest {
     }
 
     @Test
-    void aVmWithVolumesIsNoBaseAndTheyComeThroughTheRegistry() {
+    void vmWithVolumesSurvivesSerializationButCannotBeBase() {
         ResolvedSpec with = resolve("rng: true").withVolumes(List.of(new VolumeMount("data", "/data", true, 64)));
         assertEquals(with, Json.read(Json.write(with), ResolvedSpec.class));
         ClusterException refused = assertThrows(ClusterException.class, with::requireMovable);
@@ -104,7 +104,7 @@ class ResolvedDevicesTest {
     }
 
     @Test
-    void aRecordOfBeforeThereWereDevicesHasNone() {
+    void readsOldRecordWithoutDevices() {
         ResolvedSpec old = Json.read("{\"name\":\"a\",\"memoryMib\":64,\"cpus\":1,\"disks\":[]}", ResolvedSpec.class);
         assertEquals(List.of(), old.networks());
         assertEquals(Extras.NONE, old.extras());
@@ -112,7 +112,7 @@ class ResolvedDevicesTest {
     }
 
     @Test
-    void cpusComeBackAsTheyWereWritten() {
+    void cpusSurviveSerialization() {
         Cpus cpus = new Cpus(2, CpuTemplate.X86_64_V2);
         assertEquals(cpus, Json.read(Json.write(cpus), Cpus.class));
     }

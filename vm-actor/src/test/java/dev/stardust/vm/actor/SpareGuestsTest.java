@@ -35,7 +35,7 @@ class SpareGuestsTest {
         }
 
         @Override
-        public CompletionStage<Void> takeBack(String vm) {
+        public CompletionStage<Void> undoHandOver(String vm) {
             done.add("take back from " + vm);
             return CompletableFuture.completedStage(null);
         }
@@ -58,27 +58,27 @@ class SpareGuestsTest {
     @BeforeEach
     void oneWaits() {
         assertEquals(Optional.empty(), take("first"));
-        spares.gone("first");
+        spares.vmRemoved("first");
     }
 
     @Test
-    void aGuestThatHasWaitedForLongEnds() {
+    void destroysExpiredSpareGuest() {
         expiries.get(0).run();
         assertEquals(List.of("end"), done);
         assertEquals(Optional.empty(), take("late"));
     }
 
     @Test
-    void theTimeOfOneThatWasTakenEndsNeitherItNorTheNext() {
+    void expiryOfTakenGuestAffectsNoMachine() {
         assertEquals(Optional.of("machine"), take("second"));
-        spares.gone("second");
+        spares.vmRemoved("second");
         expiries.get(0).run();
         assertEquals(List.of(), done);
         assertEquals(Optional.of("machine"), take("third"));
     }
 
     @Test
-    void afterAHandOverThatFailedNothingIsLeftAndTheVmStartsAsEver() {
+    void cleansUpAfterFailedHandover() {
         handOverFails = true;
         assertEquals(Optional.empty(), take("second"));
         assertEquals(List.of("end", "take back from second"), done);

@@ -19,7 +19,7 @@ class SpareLinksTest {
     }
 
     @Test
-    void aVmTakesItsOwnLinkAlongAlsoAfterARestart() throws IOException {
+    void removesLinkWithItsVmAlsoAfterRestart() throws IOException {
         SpareLinks links = new SpareLinks(vms);
         for (String vm : List.of("a", "b", "c")) {
             links.add("spare-" + vm, vm);
@@ -29,7 +29,7 @@ class SpareLinksTest {
 
         Files.createDirectory(vms.resolve("b"));
         SpareLinks later = new SpareLinks(vms);
-        later.takeStock();
+        later.load();
         assertEquals(Set.of("b", "spare-b"), names());
         later.remove("b");
         assertEquals(Set.of("b"), names());

@@ -39,7 +39,7 @@ class VmActorTest {
         kit.shutdownTestKit();
     }
 
-    /** A host whose steps are done when the test says so. */
+    /** A host whose operations complete only when the test completes them. */
     private static final class SlowHost implements VmHost {
         final BlockingQueue<CompletableFuture<Void>> saves = new LinkedBlockingQueue<>();
         final CompletableFuture<RemoteMachine> boot = new CompletableFuture<>();
@@ -121,7 +121,7 @@ class VmActorTest {
     }
 
     @Test
-    void aRemovalIsNotAnsweredByTheEndThatIsStillBeingWrittenDown() throws InterruptedException {
+    void removalIsNotAnsweredByPendingSaveOfFailure() throws InterruptedException {
         SlowHost host = new SlowHost();
         BlockingQueue<VmReply> started = new LinkedBlockingQueue<>();
         BlockingQueue<VmReply> removed = new LinkedBlockingQueue<>();
@@ -146,7 +146,7 @@ class VmActorTest {
     }
 
     @Test
-    void aVmAtRestIsStartedAsWhatItIsToBeOnceItsDisksAreGone() throws InterruptedException {
+    void startsStoppedVmWithNewSpecAfterDisksAreDiscarded() throws InterruptedException {
         SlowHost host = new SlowHost();
         BlockingQueue<VmReply> answers = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
@@ -166,14 +166,14 @@ class VmActorTest {
     }
 
     @Test
-    void aGuestThatIsOverBeforeItsStartIsAnsweredWasStartedAndEnded() throws InterruptedException {
+    void reportsStartAndExitOfGuestThatExitsImmediately() throws InterruptedException {
         SlowHost host = new SlowHost();
         BlockingQueue<VmReply> started = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
         ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent.ref(), record, started::add));
         take(host.saves).complete(null);
-        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.ENDED, "guest asked for a reset"));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "guest asked for a reset"));
         assertNothing(started);
         host.boot.complete(null);
 
@@ -186,7 +186,7 @@ class VmActorTest {
     }
 
     @Test
-    void aVmWhoseCommandEndedIsShutDownByItsGuestAndStoppedWithTheCode() throws InterruptedException {
+    void shutsDownGuestAndKeepsExitCodeWhenCommandExits() throws InterruptedException {
         SlowHost host = new SlowHost();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
@@ -196,16 +196,16 @@ class VmActorTest {
         parent.expectMessageClass(HostActor.VmChanged.class);
         parent.expectMessageClass(HostActor.VmChanged.class);
 
-        vm.tell(new VmCommand.Apply(new VmEvent.CommandEnded("the command ended with code 7", 7), reply -> {}));
+        vm.tell(new VmCommand.Apply(new VmEvent.CommandEnded("the command exited with code 7", 7), reply -> {}));
         VmView stopping = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPING.label(), stopping.state());
         assertEquals(7, stopping.exitCode());
-        assertEquals(new HostGuests.ShutDownGuest("vm", 0, vm), parent.receiveMessage());
+        assertEquals(new GuestTracker.ShutDownGuest("vm", 0, vm), parent.receiveMessage());
 
-        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.ENDED, "the guest powered off"));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off"));
         VmView stopped = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPED.label(), stopped.state());
-        assertEquals("the command ended with code 7", stopped.reason());
+        assertEquals("the command exited with code 7", stopped.reason());
         assertEquals(7, stopped.exitCode());
 
         vm.tell(new VmCommand.Apply(new VmEvent.StartRequested(), reply -> {}));
@@ -213,13 +213,13 @@ class VmActorTest {
     }
 
     @Test
-    void whatARunningVmWaitsForIsToldAlsoOnItsWayToAnotherHost() throws InterruptedException {
+    void reportsWaitReasonAlsoDuringMigration() throws InterruptedException {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.RUNNING, "");
         ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, VmState.RUNNING, null));
         VmView before = parent.expectMessageClass(HostActor.VmChanged.class).view();
 
-        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.RUNNING, "waiting for disk space"));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, "waiting for disk space"));
         VmView waiting = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals("waiting for disk space", waiting.reason());
         assertEquals(VmState.RUNNING.label(), waiting.state());
@@ -229,22 +229,22 @@ class VmActorTest {
         assertEquals(
                 "waiting for disk space",
                 parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
-        vm.tell(new VmCommand.MachineTold(MachineStatus.Phase.RUNNING, ""));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, ""));
         assertEquals(
                 "", parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
     }
 
     @Test
-    void aRefusedShutdownLeavesTheVmWantedUnlessAnotherWasAccepted() {
+    void failedShutdownRequestIsWithdrawnUnlessAnotherSucceeded() {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""));
-        vm.tell(new VmCommand.StayDown(0, StopCause.requestedBy("ann")));
+        vm.tell(new VmCommand.ShutdownRequested(0, StopCause.requestedBy("ann")));
         assertFalse(nextView(parent).toRun());
         vm.tell(new VmCommand.ShutDownRefused());
         assertTrue(nextView(parent).toRun());
 
-        vm.tell(new VmCommand.StayDown(0, StopCause.requestedBy("bob")));
-        vm.tell(new VmCommand.StayDown(0, StopCause.requestedBy("eve")));
+        vm.tell(new VmCommand.ShutdownRequested(0, StopCause.requestedBy("bob")));
+        vm.tell(new VmCommand.ShutdownRequested(0, StopCause.requestedBy("eve")));
         vm.tell(new VmCommand.ShutDownRefused());
         vm.tell(new VmCommand.Apply(new VmEvent.GuestEnded("guest powered off"), reply -> {}));
         parent.receiveSeveralMessages(2);
@@ -252,7 +252,7 @@ class VmActorTest {
     }
 
     @Test
-    void aStopDoesNotHideWhyAVmWasDownAlready() {
+    void stopKeepsEarlierFailureReason() {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.FAILED, "its worker died"));
         vm.tell(new VmCommand.Apply(new VmEvent.StopRequested(), StopCause.requestedBy("ann"), reply -> {}));
@@ -271,7 +271,7 @@ class VmActorTest {
     }
 
     @Test
-    void statesAreWrittenDownOneAfterTheOther() throws InterruptedException {
+    void savesStatesInOrder() throws InterruptedException {
         SlowHost host = new SlowHost();
         ActorRef<HostActor.Command> parent =
                 kit.createTestProbe(HostActor.Command.class).ref();

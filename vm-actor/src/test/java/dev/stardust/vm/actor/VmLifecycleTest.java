@@ -49,7 +49,7 @@ final class VmLifecycleTest {
     }
 
     @Test
-    void aVmWhoseCommandHasEndedMayBeStoppedMeanwhile() {
+    void allowsStopAfterCommandHasExited() {
         assertEquals(
                 VmState.STOPPED,
                 walk(
@@ -61,7 +61,7 @@ final class VmLifecycleTest {
     }
 
     @Test
-    void aVmInMigrationTakesNoUsersWishes() {
+    void rejectsUserRequestsDuringMigration() {
         for (VmState inFlight : List.of(VmState.OUTGOING, VmState.INCOMING)) {
             refused(inFlight, new VmEvent.StopRequested());
             refused(inFlight, new VmEvent.StartRequested());
@@ -71,7 +71,7 @@ final class VmLifecycleTest {
     }
 
     @Test
-    void onlyARunningVmCanLeave() {
+    void onlyRunningVmCanMigrate() {
         for (VmState state : VmState.values()) {
             assertEquals(
                     state == VmState.RUNNING,
@@ -81,7 +81,7 @@ final class VmLifecycleTest {
     }
 
     @Test
-    void aMigrationThatDidNotHappenLeavesTheVmRunning() {
+    void abortedMigrationLeavesVmRunning() {
         assertEquals(
                 VmState.RUNNING,
                 walk(VmState.RUNNING, new VmEvent.OutgoingBegun("a"), new VmEvent.OutgoingAborted("x")));
@@ -96,12 +96,12 @@ final class VmLifecycleTest {
     }
 
     @Test
-    void nothingHappensToAVmThatIsGone() {
+    void goneVmRejectsAllEvents() {
         ALL.forEach(event -> refused(VmState.GONE, event));
     }
 
     @Test
-    void aStoppedVmIsNotEndedBySomethingLate() {
+    void stoppedVmRejectsLateEvents() {
         refused(VmState.STOPPED, new VmEvent.GuestEnded("late"));
         refused(VmState.STOPPED, new VmEvent.Started());
     }

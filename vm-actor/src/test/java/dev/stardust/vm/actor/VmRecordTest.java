@@ -16,38 +16,38 @@ class VmRecordTest {
             VmRecord.incoming("vm", SPEC, 4, new VmRecord.Arrival("attempt-1", "boot-1"));
 
     @Test
-    void aGuestOnItsWayInHasNotStarted() {
-        assertEquals(COMING, COMING.found("boot-1", false));
+    void incomingVmWithoutMarkHasNotStarted() {
+        assertEquals(COMING, COMING.recovered("boot-1", false));
     }
 
     @Test
-    void aMarkedGuestHasStarted() {
-        VmRecord found = COMING.found("boot-1", true);
+    void incomingVmWithMarkHasStarted() {
+        VmRecord found = COMING.recovered("boot-1", true);
         assertEquals("attempt-1", found.startedAttempt());
         assertEquals(VmState.RUNNING, found.state());
         assertEquals(4, found.epoch());
     }
 
     @Test
-    void afterTheMachineWasStartedAnewAMissingMarkSaysNothing() {
-        assertEquals("attempt-1", COMING.found("boot-2", false).startedAttempt());
+    void incomingVmCountsAsStartedAfterHostReboot() {
+        assertEquals("attempt-1", COMING.recovered("boot-2", false).startedAttempt());
     }
 
     @Test
-    void whatIsNotOnItsWayInIsLeftAsItIs() {
+    void leavesOtherRecordsUnchanged() {
         for (VmState state : List.of(VmState.RUNNING, VmState.STOPPED, VmState.OUTGOING)) {
             VmRecord record = COMING.in(state, "");
-            assertEquals(record, record.found("boot-2", true));
+            assertEquals(record, record.recovered("boot-2", true));
         }
         VmRecord never = VmRecord.of("vm", SPEC, 1, VmState.INCOMING, "");
-        assertEquals(never, never.found("boot-2", true));
+        assertEquals(never, never.recovered("boot-2", true));
     }
 
     @Test
-    void aMarkedGuestThatFailedBeforeItWasWrittenDownAsRunningCountsAsStarted() {
+    void markedVmThatFailedEarlyCountsAsStarted() {
         VmRecord failed = COMING.in(VmState.FAILED, "its worker died");
-        assertEquals(failed, failed.found("boot", false));
-        VmRecord found = failed.found("boot", true);
+        assertEquals(failed, failed.recovered("boot", false));
+        VmRecord found = failed.recovered("boot", true);
         assertEquals(
                 List.of("attempt-1", VmState.FAILED, "its worker died"),
                 List.of(found.startedAttempt(), found.state(), found.reason()));

@@ -5,28 +5,25 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.function.Supplier;
 
-/** What users read of the steps of a VM's life. Pure. */
-final class VmWords {
-    private VmWords() {}
+/** Builds the status and error messages that users see for a VM's lifecycle transitions. */
+final class VmStatusMessages {
+    private VmStatusMessages() {}
 
-    /** Why that does not apply to a VM in that state. */
+    /** Returns the error message for an event that the VM's state does not allow. */
     static String refusal(VmRecord record, VmState state, VmEvent event) {
         String what = event.getClass().getSimpleName();
+        String why = " VM " + record.name() + ": it is " + state.label();
         return switch (what) {
-            case "StopRequested", "StartRequested", "RemoveRequested" ->
-                "VM " + record.name() + " is " + state.label() + ": it cannot be "
-                        + switch (what) {
-                            case "StopRequested" -> "stopped now; try again when 'stardust ps' shows it as running";
-                            case "StartRequested" -> "started now";
-                            default -> "removed now; stop it first";
-                        };
-            case "OutgoingBegun" ->
-                "VM " + record.name() + " is " + state.label() + ": only a running VM can be migrated";
-            default -> "VM " + record.name() + " is " + state.label() + ": " + what + " does not apply";
+            case "StopRequested", "EndRequested" ->
+                "cannot stop" + why + ". Try again when 'stardust ps' shows it as running";
+            case "StartRequested" -> "cannot start" + why;
+            case "RemoveRequested" -> "cannot remove" + why + ". Stop it first";
+            case "OutgoingBegun" -> "cannot migrate" + why + ", and only a running VM can be migrated";
+            default -> "cannot apply the event " + what + " to" + why;
         };
     }
 
-    /** Why it is in the state that it comes into. */
+    /** Returns the reason to show for the state that the VM is entering. */
     static String reason(VmRecord record, VmState state, VmEvent event, Supplier<String> remark) {
         if (event instanceof VmEvent.StartFailed e) {
             return e.reason();
@@ -40,22 +37,22 @@ final class VmWords {
         if (event instanceof VmEvent.MachineFailed e) {
             return e.reason();
         }
-        if (state.works()) {
+        if (state.isActive()) {
             return event instanceof VmEvent.Started
                     ? remark.get()
-                    : record.reason(); // What it waits for, here or on its way.
+                    : record.reason(); // A running or migrating VM keeps the note on what it is waiting for.
         }
-        // A stop does not hide how the command or the guest had ended before.
+        // A stop does not hide how the command or the guest had exited before.
         boolean stops = state == VmState.STOPPING || state == VmState.STOPPED;
         return stops && (record.exitCode() != null || record.state().rests()) ? record.reason() : "";
     }
 
-    /** The event for the result of destroying a machine; {@code failure} is null on success. */
+    /** Returns the event for the result of destroying a machine. {@code failure} is null on success. */
     static VmEvent ended(Throwable failure) {
         return failure == null ? new VmEvent.Stopped() : new VmEvent.MachineFailed(Causes.text(failure));
     }
 
-    /** What a start that failed so means for its VM. */
+    /** Returns the event for a failed start. */
     static VmEvent notStarted(Throwable failure) {
         boolean conflict = Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT;
         return new VmEvent.StartFailed(Causes.text(failure), conflict);

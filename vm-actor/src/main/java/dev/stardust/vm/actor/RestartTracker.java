@@ -7,26 +7,31 @@ import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What brings a VM back that has ended: its rules, or its guest's own wish to boot again. Of {@link VmActor}, on its thread. */
-final class VmRevival {
+/**
+ * Tracks whether a stopped VM starts again, either by its restart policy or because its guest rebooted. Confined to the
+ * thread of its {@link VmActor}.
+ */
+final class RestartTracker {
     private static final String BOOT = BootId.current();
 
     private final Care care;
 
-    /** Whether the agent in its guest has answered in this life: a guest that resets before that would do so for ever. */
+    /**
+     * Whether the guest agent has responded since the last start. A guest that resets before that would loop forever.
+     */
     private boolean answered;
 
     private boolean reboots;
 
-    /** Requests to shut down that the guest has not refused since it started. */
+    /** The number of shutdown requests since the last start that have not failed. */
     private int shutdownRequests;
 
-    /** Whether this life was begun by nobody. */
-    private boolean revived;
+    /** Whether the last start was automatic. */
+    private boolean automatic;
 
     private long beganMs = System.currentTimeMillis();
 
-    VmRevival(Care care) {
+    RestartTracker(Care care) {
         this.care = care;
     }
 
@@ -34,23 +39,25 @@ final class VmRevival {
         answered = true;
     }
 
-    /** Its machine has ended by itself. */
+    /** Notes that the guest has powered off or reset by itself. */
     void guestEnded(String reason) {
         reboots = answered && MachineStatus.RESET.equals(reason);
     }
 
-    boolean wasRevived() {
-        return revived;
+    boolean startedAutomatically() {
+        return automatic;
     }
 
-    /** The VM after a stop request. A stopped VM that is not due to restart keeps its original stop cause. */
+    /**
+     * Returns the record after a stop request. A stopped VM that is not due to restart keeps its original stop cause.
+     */
     VmRecord stopped(VmRecord vm, StopCause cause) {
         boolean wasDown = vm.state().rests() && delayMs(vm).isEmpty();
         boolean replaces = cause.outlasts(vm.stopCause()) && (!wasDown || cause.kind() == StopCause.Kind.UNWANTED);
-        return (replaces ? vm.because(cause) : vm).wanted(BOOT, vm.restarts());
+        return (replaces ? vm.withStopCause(cause) : vm).withRestartState(BOOT, vm.restarts());
     }
 
-    /** The VM after its guest was asked to shut down. */
+    /** Returns the record after the guest was asked to shut down. */
     VmRecord shutdownRequested(VmRecord vm, StopCause cause) {
         shutdownRequests++;
         return stopped(vm, cause);
@@ -61,44 +68,46 @@ final class VmRevival {
         return shutdownRequests > 0 && --shutdownRequests == 0; // A late refusal may be from before a restart.
     }
 
-    /** The VM as if nobody had asked to stop it. */
+    /** Returns the record with any stop request withdrawn. */
     VmRecord keptRunning(VmRecord vm) {
         shutdownRequests = 0;
-        return vm.wanted(null, vm.restarts()).because(null);
+        return vm.withRestartState(null, vm.restarts()).withStopCause(null);
     }
 
-    /** The VM as it begins another life. */
-    VmRecord begins(VmRecord vm, boolean byItself) {
+    /** Returns the record for a new start. */
+    VmRecord starting(VmRecord vm, boolean byItself) {
         boolean counts = !reboots && !vm.wasStoppedFor(StopCause.Kind.DRAIN);
         int restarts = !byItself ? 0 : vm.restarts() + (counts ? 1 : 0);
-        revived = byItself;
+        automatic = byItself;
         answered = false;
         reboots = false;
         beganMs = System.currentTimeMillis();
-        return keptRunning(vm).wanted(null, restarts);
+        return keptRunning(vm).withRestartState(null, restarts);
     }
 
-    /** The VM as its life is over. */
-    VmRecord ends(VmRecord vm) {
-        return System.currentTimeMillis() - beganMs < Restarts.FORGIVEN_MS ? vm : vm.wanted(vm.stoppedIn(), 0);
+    /** Returns the record after the VM has stopped. A long run resets the restart count. */
+    VmRecord exited(VmRecord vm) {
+        return System.currentTimeMillis() - beganMs < RestartPolicy.RESET_AFTER_MS
+                ? vm
+                : vm.withRestartState(vm.stoppedIn(), 0);
     }
 
-    /** Whether its guest has asked to boot again, and is to. */
+    /** Returns whether the guest has requested a reboot and no stop request overrides it. */
     boolean reboots(VmRecord vm) {
         return reboots && vm.stoppedIn() == null;
     }
 
-    /** When one at rest starts. */
+    /** Returns the delay before a stopped VM restarts, or empty if it does not. */
     OptionalLong delayMs(VmRecord vm) {
-        return Restarts.delayMs(care.rules(vm), vm, BOOT);
+        return RestartPolicy.delayMs(care.rules(vm), vm, BOOT);
     }
 
-    /** Why it rests, and what follows. */
+    /** Returns why the VM is not running, and when it restarts. */
     String reason(VmRecord vm) {
         if (reboots(vm)) {
-            return "its guest reboots";
+            return "the guest is rebooting";
         }
-        return joined(cause(vm), vm.reason(), Restarts.words(care.rules(vm), vm, BOOT));
+        return joined(cause(vm), vm.reason(), RestartPolicy.describe(care.rules(vm), vm, BOOT));
     }
 
     private static String cause(VmRecord vm) {
@@ -109,8 +118,8 @@ final class VmRevival {
         return Stream.of(parts).filter(part -> !part.isEmpty()).collect(Collectors.joining("; "));
     }
 
-    /** Whether a guest that fails its health check is ended. */
-    boolean mindsHealth(VmRecord vm) {
+    /** Returns whether a failed health check stops the VM. */
+    boolean stopsWhenUnhealthy(VmRecord vm) {
         return vm.stoppedIn() == null && care.rules(vm).restart() != Rules.Restart.NEVER;
     }
 
@@ -121,7 +130,7 @@ final class VmRevival {
                 : vm.wasStoppedFor(StopCause.Kind.DRAIN) && delayMs(vm).isPresent();
     }
 
-    /** A VM as others see it, with what is to become of it; {@code machine} may be null. */
+    /** Returns the VM's status for other nodes and for users. {@code machine} may be null. */
     VmView view(VmRecord record, VmState state, long sinceMs, RemoteMachine machine, String hypervisor) {
         return new VmView(
                 record.name(),

@@ -4,10 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.actor.GuestCare.Do;
-import dev.stardust.vm.actor.GuestCare.End;
-import dev.stardust.vm.actor.GuestCare.Step;
-import dev.stardust.vm.actor.GuestCare.Tell;
+import dev.stardust.vm.actor.AgentSupervisor.Do;
+import dev.stardust.vm.actor.AgentSupervisor.Exit;
+import dev.stardust.vm.actor.AgentSupervisor.Report;
+import dev.stardust.vm.actor.AgentSupervisor.Step;
 import dev.stardust.vm.agent.ExitStatus;
 import dev.stardust.vm.agent.WorkloadStatus;
 import dev.stardust.vm.agent.WorkloadStatus.State;
@@ -17,10 +17,10 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-class GuestCareTest {
+class AgentSupervisorTest {
     private static final int EBUSY = 16;
-    private static final Step READY = new Tell(new GuestView(true, ""));
-    private static final Step AWAY = new Tell(new GuestView(false, ""));
+    private static final Step READY = new Report(new GuestView(true, ""));
+    private static final Step AWAY = new Report(new GuestView(false, ""));
 
     private long nowMs = 1_000;
 
@@ -28,22 +28,22 @@ class GuestCareTest {
         return new WorkloadStatus(state, 0, state == State.EXITED ? ExitStatus.returned(code) : null);
     }
 
-    /** A guest to which nothing was done yet is kept first; what comes then is of interest here. */
-    private static List<Step> connect(GuestCare care, long ms) {
+    /** Connects, and skips the step that caches the boot. */
+    private static List<Step> connect(AgentSupervisor care, long ms) {
         List<Step> steps = care.connected(ms);
-        return steps.equals(List.of(Do.KEEP_BOOT)) ? care.goesOn(ms) : steps;
+        return steps.equals(List.of(Do.KEEP_BOOT)) ? care.bootCached(ms) : steps;
     }
 
-    /** Lets time go on until it wants to be woken. */
-    private List<Step> sleep(GuestCare care) {
+    /** Advances the clock to the next wake-up. */
+    private List<Step> sleep(AgentSupervisor care) {
         assertTrue(care.wakeAtMs() >= nowMs && care.wakeAtMs() < Long.MAX_VALUE, "woken at " + care.wakeAtMs());
         nowMs = care.wakeAtMs();
         return care.wake(nowMs);
     }
 
     @Test
-    void aCloneIsMadeSomebodyOfItsOwnBeforeAllElseAtEachConnection() {
-        GuestCare care = new GuestCare(true, false, false, null);
+    void setsIdentityOfCloneFirstOnEveryConnection() {
+        AgentSupervisor care = new AgentSupervisor(true, false, false, null);
         care.begin();
         for (int i = 0; i < 2; i++) {
             assertEquals(List.of(Do.IDENTIFY, Do.SET_TIME), connect(care, nowMs).subList(0, 2));
@@ -53,15 +53,15 @@ class GuestCareTest {
     }
 
     @Test
-    void aGuestWithoutACommandIsReadyAndItsClockIsSet() {
-        GuestCare care = new GuestCare(false, false, false, null);
+    void guestWithoutCommandBecomesReadyAndGetsTime() {
+        AgentSupervisor care = new AgentSupervisor(false, false, false, null);
         assertEquals(List.of(Do.CONNECT), care.begin());
         assertEquals(List.of(Do.SET_TIME, READY), connect(care, nowMs));
     }
 
     @Test
-    void volumesAreMountedBeforeAnythingRunsAtEachConnection() {
-        GuestCare care = new GuestCare(false, true, true, null);
+    void mountsVolumesFirstOnEveryConnection() {
+        AgentSupervisor care = new AgentSupervisor(false, true, true, null);
         care.begin();
         assertEquals(List.of(Do.SET_TIME, Do.PREPARE), connect(care, nowMs));
         assertFalse(care.isUp(), "nobody gets at a guest whose volumes are not there");
@@ -72,19 +72,19 @@ class GuestCareTest {
     }
 
     @Test
-    void aVolumeThatCannotBeMountedEndsTheVm() {
+    void failedMountStopsVm() {
         for (boolean command : List.of(true, false)) {
-            GuestCare care = new GuestCare(false, true, command, null);
+            AgentSupervisor care = new AgentSupervisor(false, true, command, null);
             care.begin();
             connect(care, nowMs);
-            assertEquals(List.of(new End("no disk", 125, 19)), care.notPrepared("no disk", 19));
+            assertEquals(List.of(new Exit("no disk", 125, 19)), care.notPrepared("no disk", 19));
             assertEquals(List.of(), care.notPrepared("no disk", 19), "told once");
         }
     }
 
     @Test
-    void aGuestThatTakesLongToBootIsAskedAgainEverMoreSeldom() {
-        GuestCare care = new GuestCare(false, false, false, null);
+    void backsOffWhileGuestBoots() {
+        AgentSupervisor care = new AgentSupervisor(false, false, false, null);
         care.begin();
         long lastDelay = 0;
         for (int i = 0; i < 20; i++) {
@@ -99,8 +99,8 @@ class GuestCareTest {
     }
 
     @Test
-    void whereNothingCanBeConnectedToNobodyTriesAgain() {
-        GuestCare care = new GuestCare(false, false, true, null);
+    void doesNotRetryWithoutAgentSocket() {
+        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
         care.begin();
         assertEquals(List.of(), care.absent());
         assertTrue(care.isAbsent());
@@ -108,58 +108,58 @@ class GuestCareTest {
     }
 
     @Test
-    void aCommandIsStartedOnceAndFollowedToItsEnd() {
-        GuestCare care = new GuestCare(false, false, true, null);
+    void startsCommandOnceAndWaitsForExit() {
+        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
         care.begin();
         assertEquals(List.of(Do.SET_TIME, READY, Do.ASK_WORKLOAD), connect(care, nowMs));
-        assertEquals(List.of(Do.START_WORKLOAD), care.workloadIs(status(State.NONE, 0), nowMs));
+        assertEquals(List.of(Do.START_WORKLOAD), care.workloadStatus(status(State.NONE, 0), nowMs));
         assertEquals(List.of(Do.FOLLOW), care.workloadRuns(nowMs));
-        assertEquals(List.of(new End("the command ended with code 7", 7, 0)), care.exited(new ExitStatus(7, 0)));
+        assertEquals(List.of(new Exit("the command exited with code 7", 7, 0)), care.exited(new ExitStatus(7, 0)));
         assertEquals(List.of(), care.exited(new ExitStatus(7, 0)), "told once");
     }
 
     @Test
-    void aNodeThatWasAwayFollowsTheCommandThatRunsAndLearnsOfItsEnd() {
-        GuestCare care = new GuestCare(false, false, true, null);
+    void reattachesToRunningCommandAfterNodeRestart() {
+        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
         care.begin();
         connect(care, nowMs);
-        assertEquals(List.of(Do.FOLLOW), care.workloadIs(status(State.RUNNING, 0), nowMs));
+        assertEquals(List.of(Do.FOLLOW), care.workloadStatus(status(State.RUNNING, 0), nowMs));
         assertEquals(List.of(AWAY), care.lost(nowMs));
         assertEquals(List.of(Do.CONNECT), sleep(care));
         connect(care, nowMs);
         assertEquals(
-                List.of(new End("the command ended with code 3", 3, 0)),
-                care.workloadIs(status(State.EXITED, 3), nowMs));
+                List.of(new Exit("the command exited with code 3", 3, 0)),
+                care.workloadStatus(status(State.EXITED, 3), nowMs));
         care.lost(nowMs);
         sleep(care);
         assertEquals(List.of(Do.SET_TIME, READY), connect(care, nowMs), "it is not started again");
     }
 
     @Test
-    void aCommandThatAnotherNodeStartedMeanwhileIsFollowed() {
-        GuestCare care = new GuestCare(false, false, true, null);
+    void attachesToCommandThatAnotherNodeStarted() {
+        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
         care.begin();
         connect(care, nowMs);
-        care.workloadIs(status(State.NONE, 0), nowMs);
+        care.workloadStatus(status(State.NONE, 0), nowMs);
         assertEquals(List.of(Do.FOLLOW), care.workloadNotStarted("busy", EBUSY, nowMs));
     }
 
     @Test
-    void aCommandThatCannotBeStartedEndsAsShellsTellIt() {
+    void mapsStartFailuresToShellExitCodes() {
         for (int[] pair : new int[][] {{2, 127}, {13, 126}, {0, 125}, {5, 125}}) {
-            GuestCare care = new GuestCare(false, false, true, null);
+            AgentSupervisor care = new AgentSupervisor(false, false, true, null);
             care.begin();
             connect(care, nowMs);
-            care.workloadIs(status(State.NONE, 0), nowMs);
+            care.workloadStatus(status(State.NONE, 0), nowMs);
             assertEquals(
-                    List.of(new End("the command cannot be started: why", pair[1], pair[0])),
+                    List.of(new Exit("cannot start the command: why", pair[1], pair[0])),
                     care.workloadNotStarted("why", pair[0], nowMs));
         }
     }
 
     @Test
-    void anAgentThatAnswersNoMoreIsConnectedToAnew() {
-        GuestCare care = new GuestCare(false, false, false, null);
+    void reconnectsToUnresponsiveAgent() {
+        AgentSupervisor care = new AgentSupervisor(false, false, false, null);
         care.begin();
         connect(care, nowMs);
         assertEquals(List.of(Do.PING), sleep(care));
@@ -171,11 +171,11 @@ class GuestCareTest {
     }
 
     private static Step healthIs(String health) {
-        return new Tell(new GuestView(true, health));
+        return new Report(new GuestView(true, health));
     }
 
-    /** Past pings, to the next check. */
-    private List<Step> nextCheck(GuestCare care) {
+    /** Answers pings until the next health check is due. */
+    private List<Step> nextCheck(AgentSupervisor care) {
         List<Step> steps = sleep(care);
         while (steps.equals(List.of(Do.PING))) {
             care.pong(nowMs);
@@ -188,11 +188,11 @@ class GuestCareTest {
     }
 
     @Test
-    void healthFollowsItsChecksAndOneFailureIsNotEnough() {
-        GuestCare care = new GuestCare(false, false, true, new HealthCheck(List.of("ok"), 10, 5, 3));
+    void becomesUnhealthyOnlyAfterRepeatedFailures() {
+        AgentSupervisor care = new AgentSupervisor(false, false, true, new HealthCheck(List.of("ok"), 10, 5, 3));
         care.begin();
         assertEquals(List.of(Do.SET_TIME, healthIs("starting"), Do.ASK_WORKLOAD), connect(care, nowMs));
-        assertEquals(List.of(Do.FOLLOW), care.workloadIs(status(State.RUNNING, 0), nowMs));
+        assertEquals(List.of(Do.FOLLOW), care.workloadStatus(status(State.RUNNING, 0), nowMs));
         long began = nowMs;
         assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
         assertEquals(10_000, nowMs - began);
@@ -215,27 +215,30 @@ class GuestCareTest {
     }
 
     @Test
-    void onlyAGuestThatBootedIsKeptAndOnlyBeforeAnythingElse() {
-        GuestCare booted = new GuestCare(false, true, true, null);
+    void cachesBootOnlyForBootedGuestBeforeSetup() {
+        AgentSupervisor booted = new AgentSupervisor(false, true, true, null);
         booted.begin();
         assertEquals(List.of(Do.KEEP_BOOT), booted.connected(nowMs));
         booted.lost(nowMs);
-        assertEquals(List.of(), booted.goesOn(nowMs), "it has no connection any more");
+        assertEquals(List.of(), booted.bootCached(nowMs), "it has no connection any more");
         assertEquals(List.of(Do.CONNECT), sleep(booted));
         assertEquals(List.of(Do.SET_TIME, Do.PREPARE), booted.connected(nowMs));
-        GuestCare clone = new GuestCare(true, false, true, null);
+        AgentSupervisor clone = new AgentSupervisor(true, false, true, null);
         clone.begin();
         assertFalse(clone.connected(nowMs).contains(Do.KEEP_BOOT));
     }
 
-    /** Any order of events: a command is started only when there is none, ends once, and somebody always goes on trying. */
+    /**
+     * For any order of events, the command starts only if none is running, its exit is reported once, and retries never
+     * stop.
+     */
     @Test
-    void noHistoryOfEventsBreaksItsRules() {
+    void keepsInvariantsForRandomEvents() {
         long seed = System.nanoTime();
         Random random = new Random(seed);
         for (int run = 0; run < 2_000; run++) {
             String what = "seed " + seed + " run " + run;
-            GuestCare care = new GuestCare(
+            AgentSupervisor care = new AgentSupervisor(
                     false, false, true, random.nextBoolean() ? new HealthCheck(List.of("x"), 3, 2, 2) : null);
             long ms = random.nextInt(1_000);
             List<Step> all = new ArrayList<>(care.begin());
@@ -248,7 +251,8 @@ class GuestCareTest {
                             case 0 -> care.wake(ms);
                             case 1 -> up ? care.lost(ms) : connect(care, ms);
                             case 2 ->
-                                care.workloadIs(status(List.of(State.values()).get(random.nextInt(3)), 1), ms);
+                                care.workloadStatus(
+                                        status(List.of(State.values()).get(random.nextInt(3)), 1), ms);
                             case 3 -> care.workloadRuns(ms);
                             case 4 -> care.workloadNotStarted("no", random.nextInt(20), ms);
                             case 5 -> care.exited(new ExitStatus(random.nextInt(256), 0));
@@ -264,7 +268,7 @@ class GuestCareTest {
                 }
                 assertTrue(up || connecting || care.wakeAtMs() < Long.MAX_VALUE, what + ": it is given up");
             }
-            assertTrue(all.stream().filter(End.class::isInstance).count() <= 1, what);
+            assertTrue(all.stream().filter(Exit.class::isInstance).count() <= 1, what);
         }
     }
 }

@@ -8,25 +8,25 @@ import java.util.function.BiConsumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * What a host knows of the guests of its VMs: how each is, and how the command ended that it is there for. Of {@link
- * HostActor}, on whose thread it is called.
+ * Tracks the guests of a host's VMs: their readiness, their health and the exit of their main commands. It passes these
+ * events between the guest agents and the VM actors. Runs on the thread of {@link HostActor}.
  */
-final class HostGuests {
-    /** What is told of guests. */
-    sealed interface News extends HostActor.Command {}
+final class GuestTracker {
+    /** An event about a guest. */
+    sealed interface Event extends HostActor.Command {}
 
-    /** A VM's guest is to shut down, its command having ended. */
-    record ShutDownGuest(String vm, int life, ActorRef<VmCommand> actor) implements News {}
+    /** Requests a graceful shutdown of a guest. */
+    record ShutDownGuest(String vm, int life, ActorRef<VmCommand> actor) implements Event {}
 
-    private record Seen(String vm, GuestView view) implements News {}
+    private record StatusChanged(String vm, GuestView view) implements Event {}
 
-    private record CommandEnded(String vm, String reason, int code) implements News {}
+    private record CommandEnded(String vm, String reason, int code) implements Event {}
 
     /** A signal that a client sent to a VM's main command. */
     private record Signal(int number, String client, long sentNs) {}
 
-    /** Whoever looked on at the command that ended saw that. */
-    private record CommandSeenOff(String vm, VmEvent event) implements News {}
+    /** All attached clients have received the main command's exit status. */
+    private record ExitDelivered(String vm, VmEvent event) implements Event {}
 
     /** A command that exits later than this after a signal probably has another reason. */
     private static final Duration SIGNAL_RELEVANT = Duration.ofMinutes(1);
@@ -39,24 +39,24 @@ final class HostGuests {
 
     private final Map<String, Signal> signals = new HashMap<>();
 
-    /** Ends of commands, until their VMs are started again. */
+    /** The exits of main commands, kept until the VM starts again. */
     private final Map<String, VmEvent> commandEnds = new HashMap<>();
 
     /**
-     * Those of a host without VMs.
+     * Creates the tracker.
      *
-     * @param self whom to tell the news, to hear them on its thread
-     * @param vms takes what happens to a VM
+     * @param self the host actor, which receives the events so that they are handled on its thread
+     * @param vms forwards a command to a VM's actor
      */
-    HostGuests(GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmCommand> vms) {
+    GuestTracker(GuestWork guests, VmHost host, ActorRef<HostActor.Command> self, BiConsumer<String, VmCommand> vms) {
         this.guests = guests;
         this.host = host;
         this.self = self;
         this.vms = vms;
-        guests.agents().tell(new GuestAgents.Listener() {
+        guests.agents().setListener(new GuestAgents.Listener() {
             @Override
-            public void guestIs(String vm, GuestView view) {
-                self.tell(new Seen(vm, view));
+            public void statusChanged(String vm, GuestView view) {
+                self.tell(new StatusChanged(vm, view));
             }
 
             @Override
@@ -66,22 +66,22 @@ final class HostGuests {
         });
     }
 
-    void hear(News news) {
-        if (news instanceof Seen seen) {
+    void handle(Event news) {
+        if (news instanceof StatusChanged seen) {
             views.put(seen.vm(), seen.view());
-            vms.accept(seen.vm(), new VmCommand.GuestIs(seen.view()));
+            vms.accept(seen.vm(), new VmCommand.GuestChanged(seen.view()));
         } else if (news instanceof CommandEnded ended) {
             VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
             commandEnds.put(ended.vm(), event);
-            guests.sessions().seenOff(ended.vm()).thenRun(() -> self.tell(new CommandSeenOff(ended.vm(), event)));
-        } else if (news instanceof CommandSeenOff seenOff) {
+            guests.sessions().exitDelivered(ended.vm()).thenRun(() -> self.tell(new ExitDelivered(ended.vm(), event)));
+        } else if (news instanceof ExitDelivered seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
                 vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
             }
         } else if (news instanceof ShutDownGuest shut) {
             guests.agents().shutDown(shut.vm(), null).whenComplete((done, failure) -> {
                 if (failure != null) {
-                    shut.actor().tell(new VmCommand.ShutDownLasts(shut.life()));
+                    shut.actor().tell(new VmCommand.GracePeriodExpired(shut.life()));
                 }
             });
         }
@@ -101,20 +101,19 @@ final class HostGuests {
                 : " after " + signal.client() + " sent signal " + signal.number();
     }
 
-    /** A VM has come into another state. */
-    void follow(VmView view, VmRecord record) {
+    /** Starts or stops managing a guest after its VM has changed state. */
+    void onStateChange(VmView view, VmRecord record) {
         String vm = view.name();
-        if (HostActor.isThere(view)) {
+        if (HostActor.isExecutingHere(view)) {
             boolean qemu = view.hypervisor().startsWith(Hypervisor.QEMU.label());
             GuestNetwork network = qemu ? host.network(vm).withUserNetworks(record.spec()) : host.network(vm);
-            guests.agents().runs(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), network);
+            guests.agents().vmRunning(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), network);
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
                 vms.accept(
                         vm,
                         new VmCommand.Apply(
-                                ended,
-                                reply -> {})); // It ended while the VM was on its way to another host, and came back.
+                                ended, reply -> {})); // The command exited during a migration that was then aborted.
             }
         } else if (view.in(VmState.STARTING)) {
             commandEnds.remove(vm);
@@ -123,7 +122,7 @@ final class HostGuests {
         } else {
             views.remove(vm);
             String reason = view.reason().isEmpty() ? "" : ": " + view.reason();
-            guests.agents().ends(vm, "VM " + vm + " is " + view.state() + reason);
+            guests.agents().vmStopped(vm, "VM " + vm + " is " + view.state() + reason);
         }
     }
 
@@ -131,11 +130,11 @@ final class HostGuests {
         views.remove(vm);
         commandEnds.remove(vm);
         signals.remove(vm);
-        guests.agents().ends(vm, "VM " + vm + " is gone from this host");
+        guests.agents().vmStopped(vm, "VM " + vm + " is no longer on this host");
     }
 
-    /** What its host shows of a VM, with what is known of its guest. */
-    VmView with(VmView view) {
+    /** Adds the guest's readiness and health to a VM's view. */
+    VmView withGuestStatus(VmView view) {
         return view.with(views.getOrDefault(view.name(), GuestView.NONE));
     }
 }

@@ -10,33 +10,38 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** When running VMs are kept, and what their agents do around that. */
-final class Moments {
-    private static final Logger LOG = LoggerFactory.getLogger(Moments.class);
+/**
+ * Builds the hooks for a snapshot of a running VM: when to take it, and what the guest agent does before and after the
+ * pause.
+ */
+final class SnapshotHooks {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotHooks.class);
 
-    /** A guest that nobody lets go on does so by itself after this time. */
+    /** A frozen guest thaws itself after this time, in case the host never does. */
     private static final int QUIET_S = 20;
 
-    /** A guest that hangs, or still boots, is kept all the same. */
+    /** A guest that hangs or is still booting is snapshotted anyway after this time. */
     private static final long HOLD_MS = 5_000;
 
     private static final long AGENT_MS = 120_000;
 
-    /** The line that tells that a guest may be kept, if no other does. */
+    /** The default line that signals that a guest is ready for its snapshot. */
     private static final String READY = "ready";
 
-    private Moments() {}
+    private SnapshotHooks() {}
 
     static Moment of(HostActor.SaveBase order, ResolvedSpec vm, GuestAgents agents) {
-        Moment moment = order.how().quiesce() ? quiet(vm.name(), agents) : at(order.when(), vm, agents);
-        return vm.linux() == null || order.how().disksAlone() ? moment : held(moment, vm.name(), agents);
+        Moment moment = order.how().quiesce() ? quiesced(vm.name(), agents) : at(order.when(), vm, agents);
+        return vm.linux() == null || order.how().disksAlone()
+                ? moment
+                : withProcessesSuspended(moment, vm.name(), agents);
     }
 
     private static Moment at(String line, ResolvedSpec vm, GuestAgents agents) {
         if (line.isEmpty()) {
             return Moment.now(() -> {});
         }
-        // A guest with an agent is ready when that answers, unless another line is asked for.
+        // With the default line, a guest is also ready as soon as its agent responds.
         return Moment.of(
                 line,
                 vm.linux() != null && line.equals(READY)
@@ -44,8 +49,8 @@ final class Moments {
                         : new CompletableFuture<>());
     }
 
-    /** All that the guest has written is on its disks, and none of its programs writes. */
-    private static Moment quiet(String vm, GuestAgents agents) {
+    /** Quiesces the guest: its writes are flushed to disk, and further writes block. */
+    private static Moment quiesced(String vm, GuestAgents agents) {
         CompletionStage<GuestAgent> agent = agents.agent(vm, false, TimeUnit.SECONDS.toMillis(QUIET_S));
         return new Moment(
                 null,
@@ -55,8 +60,11 @@ final class Moments {
                 () -> {});
     }
 
-    /** Its programs are saved waiting: wherever they go on, the kernel has new random numbers first. */
-    private static Moment held(Moment moment, String vm, GuestAgents agents) {
+    /**
+     * Suspends the guest's processes for the snapshot, so that the kernel of each clone is reseeded before they run
+     * again.
+     */
+    private static Moment withProcessesSuspended(Moment moment, String vm, GuestAgents agents) {
         CompletableFuture<GuestAgent> asked = new CompletableFuture<>();
         return new Moment(
                 moment.line(),
@@ -80,7 +88,8 @@ final class Moments {
                 .orTimeout(HOLD_MS, TimeUnit.MILLISECONDS)
                 .exceptionally(failure -> {
                     LOG.warn(
-                            "the programs of VM {} are saved running, so its copies may begin with the same random numbers: {}",
+                            "cannot suspend the processes of VM {} for the snapshot, so its clones may start with the"
+                                    + " same random numbers: {}",
                             vm,
                             Causes.text(failure));
                     return null;

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-class RestartsTest {
+class RestartPolicyTest {
     private static final String BOOT = "this boot";
     private static final VmRecord FAILED = VmRecord.of("vm", null, 1, VmState.FAILED, "");
     private static final VmRecord DONE =
@@ -20,46 +20,50 @@ class RestartsTest {
 
     private static List<Rules.Restart> startedBy(VmRecord vm) {
         return Stream.of(Rules.Restart.values())
-                .filter(one -> Restarts.delayMs(rules(one, 0), vm, BOOT).isPresent())
+                .filter(one -> RestartPolicy.delayMs(rules(one, 0), vm, BOOT).isPresent())
                 .toList();
     }
 
     @Test
-    void eachPolicyStartsWhatItNames() {
+    void eachPolicyRestartsMatchingVms() {
         List<Rules.Restart> all = List.of(Rules.Restart.ON_FAILURE, Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS);
         assertEquals(all, startedBy(FAILED));
         assertEquals(all, startedBy(DONE.withExitCode(1)));
         assertEquals(all.subList(1, 3), startedBy(DONE));
-        assertEquals(List.of(), startedBy(FAILED.wanted(BOOT, 0)));
-        assertEquals(List.of(Rules.Restart.ALWAYS), startedBy(DONE.wanted("an earlier boot", 0)));
+        assertEquals(List.of(), startedBy(FAILED.withRestartState(BOOT, 0)));
+        assertEquals(List.of(Rules.Restart.ALWAYS), startedBy(DONE.withRestartState("an earlier boot", 0)));
     }
 
     @Test
     void aDrainDoesNotCountAsAStopByTheUser() {
-        VmRecord drained = DONE.wanted(BOOT, 0).because(StopCause.drainOf("a"));
+        VmRecord drained = DONE.withRestartState(BOOT, 0).withStopCause(StopCause.drainOf("a"));
         assertEquals(List.of(Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS), startedBy(drained));
     }
 
     @Test
     void aVmThatItsDeploymentDroppedStaysStoppedAfterAReboot() {
-        assertEquals(List.of(), startedBy(DONE.wanted("an earlier boot", 0).because(StopCause.droppedFrom("shop"))));
+        assertEquals(
+                List.of(),
+                startedBy(DONE.withRestartState("an earlier boot", 0).withStopCause(StopCause.droppedFrom("shop"))));
     }
 
     @Test
-    void theWaitDoublesUpToAMinute() {
+    void delayDoublesUpToOneMinute() {
         assertEquals(
                 List.of(1L, 2L, 32L, 60L, 60L),
                 Stream.of(0, 1, 5, 6, 1_000)
-                        .map(n -> Restarts.delayMs(rules(Rules.Restart.ALWAYS, 0), FAILED.wanted(null, n), BOOT)
+                        .map(n -> RestartPolicy.delayMs(
+                                                rules(Rules.Restart.ALWAYS, 0), FAILED.withRestartState(null, n), BOOT)
                                         .orElseThrow()
                                 / 1_000)
                         .toList());
     }
 
     @Test
-    void afterItsTriesAVmIsGivenUp() {
+    void givesUpAfterRetryLimit() {
         Rules twice = rules(Rules.Restart.ON_FAILURE, 2);
-        assertEquals("restart 2 follows after 2 s", Restarts.words(twice, FAILED.wanted(null, 1), BOOT));
-        assertEquals("given up after 2 restarts", Restarts.words(twice, FAILED.wanted(null, 2), BOOT));
+        assertEquals(
+                "restart 2 follows after 2 s", RestartPolicy.describe(twice, FAILED.withRestartState(null, 1), BOOT));
+        assertEquals("gave up after 2 restarts", RestartPolicy.describe(twice, FAILED.withRestartState(null, 2), BOOT));
     }
 }

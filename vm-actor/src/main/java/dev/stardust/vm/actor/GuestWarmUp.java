@@ -12,18 +12,21 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
-/** Has a guest go through what a start asks of it, so that an emulator has translated all that. */
-final class DryRun {
+/**
+ * Warms up an emulated guest: runs the steps of a VM start once, so that QEMU has already translated that code when a
+ * real VM takes the guest over.
+ */
+final class GuestWarmUp {
     private static final long LIMIT_S = 20;
     private static final int SEED_BYTES = 64;
 
-    /** Does nothing, but takes the way of any program from the disk. An image may lack it. */
+    /** A no-op that exercises the code for starting a program from disk. An image may have no shell. */
     private static final GuestCommand NOTHING = GuestCommand.of("/bin/sh", "-c", ":");
 
-    private DryRun() {}
+    private GuestWarmUp() {}
 
-    /** Completes when that is over in the guest of that folder, and its agent is free again. */
-    static CompletionStage<?> in(Path folder, ResolvedSpec spec, Executor threads) {
+    /** Runs the warm-up in the guest of that directory. Completes when the agent connection is closed again. */
+    static CompletionStage<?> run(Path folder, ResolvedSpec spec, Executor threads) {
         String name = spec.name();
         String id = UUID.randomUUID().toString().replace("-", "");
         List<String> macs = GuestNetwork.NONE.withUserNetworks(spec.withId(id)).macs();
@@ -39,9 +42,9 @@ final class DryRun {
     }
 
     private static CompletionStage<?> command(GuestAgent agent) {
-        IgnoredOutput drain = new IgnoredOutput();
+        DiscardedOutput drain = new DiscardedOutput();
         return agent.start(NOTHING, drain)
-                .thenCompose(execution -> drain.of(execution).exit())
+                .thenCompose(execution -> drain.attach(execution).exit())
                 .exceptionallyCompose(failure -> agent.ping().thenApply(answers -> null));
     }
 }

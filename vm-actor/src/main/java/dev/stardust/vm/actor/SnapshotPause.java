@@ -14,11 +14,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Has a guest stand still for its state, the rest of its memory, and its disks to be frozen. */
-final class Pauses {
-    private Pauses() {}
+/**
+ * Pauses a guest for a snapshot, while its worker saves the device state, writes out the remaining memory and freezes
+ * the disks.
+ */
+final class SnapshotPause {
+    private SnapshotPause() {}
 
-    /** @param segments for a worker of the first version, which copies disks */
+    /**
+     * @param segments the chunk segments, for a worker of the first version, which copies disks instead of freezing
+     *     them
+     */
     static CompletionStage<BaseExport.Taken> take(
             RemoteMachine machine, Path folder, Path segments, boolean disksAlone, Duration limit) {
         Map<String, Object> args = Map.of(
@@ -31,7 +37,7 @@ final class Pauses {
                                 : CompletableFuture.failedStage(failure));
     }
 
-    /** As a worker of an older version can. */
+    /** Sends pause, save and resume as separate requests, for an older worker. */
     private static CompletionStage<BaseExport.Taken> stepByStep(
             RemoteMachine machine, Map<String, Object> args, Duration limit) {
         long beganNs = System.nanoTime();

@@ -11,39 +11,39 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * What users do in and with the guests of a host: logs, consoles, commands, copies, what devices count. Of {@link
- * HostActor}, on whose thread it is called.
+ * Handles client requests for the guests of a host: logs, consoles, commands, file copies and device metrics. Runs on
+ * the thread of {@link HostActor}.
  */
-final class GuestDesk {
-    /** How long somebody waits for an agent that may or may not be in a guest, and for one that is. */
+final class GuestRequestHandler {
+    /** Timeouts for a guest that may have no agent, and for a guest that is known to have one. */
     private static final long MAYBE_AGENT_MS = 5_000;
 
     private static final long AGENT_MS = 120_000;
 
-    /** How long a guest may take to tell what it measures, while somebody looks at its devices. */
+    /** Timeout for the guest agent's metrics in a device report. */
     private static final long GUEST_METRICS_MS = 2_000;
 
-    /** The longest that somebody waits for a command to begin whose VM is being started. */
+    /** How long a client may wait to attach to the main command of a VM that is still starting. */
     private static final long WORKLOAD_MS = 3_600_000;
 
     private final String hostId;
     private final VmHost host;
-    private final Map<String, HostActor.Kept> vms;
+    private final Map<String, HostActor.HostedVm> vms;
     private final Function<String, Optional<RemoteMachine>> running;
     private final SerialLogs logs;
     private final Consoles consoles;
     private final GuestWork guests;
 
     /**
-     * A desk.
+     * Creates the handler.
      *
-     * @param vms the host's, as they are now
-     * @param running finds the machine of a VM that runs
+     * @param vms a live view of the host's VMs
+     * @param running finds the machine of a running VM
      */
-    GuestDesk(
+    GuestRequestHandler(
             String hostId,
             VmHost host,
-            Map<String, HostActor.Kept> vms,
+            Map<String, HostActor.HostedVm> vms,
             Function<String, Optional<RemoteMachine>> running,
             SerialLogs logs,
             Consoles consoles,
@@ -57,7 +57,7 @@ final class GuestDesk {
         this.guests = guests;
     }
 
-    void answer(GuestRequest command) {
+    void handle(GuestRequest command) {
         if (command instanceof GuestRequest.ReadLog m) {
             readLog(m);
         } else if (command instanceof GuestRequest.AtConsole m) {
@@ -71,7 +71,7 @@ final class GuestDesk {
         } else if (command instanceof GuestRequest.AtCopy m) {
             atCopy(m);
         } else if (command instanceof GuestRequest.LookAtDevices m) {
-            lookAtDevices(m);
+            reportDevices(m);
         }
     }
 
@@ -87,7 +87,7 @@ final class GuestDesk {
             return;
         }
         if (m.columns() > 0 && m.rows() > 0) {
-            // A console without a size is none the worse for it.
+            // A console that has no terminal size ignores this.
             running.apply(m.vm()).ifPresent(machine -> machine.tell("console", m.columns(), m.rows()));
         }
         consoles.exchange(m.vm(), m.session(), m.serial(), m.input()).whenComplete((part, failure) -> m.replyTo()
@@ -95,15 +95,15 @@ final class GuestDesk {
     }
 
     private void beginInGuest(GuestRequest.BeginInGuest m) {
-        String none = m.order().expected() && !vms.containsKey(m.vm()) ? "" : noGuest(m.vm());
+        String none = m.order().expected() && !vms.containsKey(m.vm()) ? "" : whyUnreachable(m.vm());
         if (!none.isEmpty()) {
-            m.replyTo().tell(GuestPart.failed(GuestCare.NOT_STARTED_CODE, none));
+            m.replyTo().tell(GuestPart.failed(AgentSupervisor.NOT_STARTED_CODE, none));
             return;
         }
-        HostActor.Kept kept = vms.get(m.vm());
-        GuestOrder order = kept == null || m.order().ofWorkload()
+        HostActor.HostedVm kept = vms.get(m.vm());
+        GuestOrder order = kept == null || m.order().attachesToMainCommand()
                 ? m.order()
-                : m.order().within(kept.record().spec().workload());
+                : m.order().withEnvironmentOf(kept.record().spec().workload());
         m.replyTo()
                 .tell(guests.sessions()
                         .begin(m.vm(), m.session(), order, order.expected() ? WORKLOAD_MS : agentMs(m.vm())));
@@ -114,11 +114,14 @@ final class GuestDesk {
                 ? guests.sessions().fetch(m.vm(), m.session())
                 : guests.sessions().put(m.vm(), m.session(), m.input());
         part.whenComplete((got, failure) -> m.replyTo()
-                .tell(failure == null ? got : GuestPart.failed(GuestCare.NOT_STARTED_CODE, Causes.text(failure))));
+                .tell(
+                        failure == null
+                                ? got
+                                : GuestPart.failed(AgentSupervisor.NOT_STARTED_CODE, Causes.text(failure))));
     }
 
     private void beginCopy(GuestRequest.BeginCopy m) {
-        String none = noGuest(m.vm());
+        String none = whyUnreachable(m.vm());
         if (none.isEmpty()) {
             guests.copies().begin(m.vm(), m.copy(), m.order(), agentMs(m.vm())).thenAccept(m.replyTo()::tell);
         } else {
@@ -130,13 +133,13 @@ final class GuestDesk {
         guests.copies().step(m.vm(), m.copy(), m.step()).thenAccept(m.replyTo()::tell);
     }
 
-    private void lookAtDevices(GuestRequest.LookAtDevices m) {
+    private void reportDevices(GuestRequest.LookAtDevices m) {
         Optional<RemoteMachine> machine = running.apply(m.vm());
         if (machine.isEmpty()) {
-            m.replyTo().tell(DeviceReports.failed("VM " + m.vm() + " does not run: see 'stardust ps'"));
+            m.replyTo().tell(DeviceReports.failed("VM " + m.vm() + " is not running. See 'stardust ps'"));
             return;
         }
-        // A guest may have no agent, or one that does not answer: its devices are told all the same.
+        // The devices are reported even if the guest has no agent or the agent does not respond.
         CompletionStage<SortedMap<String, Long>> guest = guests.agents()
                 .metrics(m.vm())
                 .toCompletableFuture()
@@ -150,21 +153,21 @@ final class GuestDesk {
                         m.replyTo().tell(failure == null ? reports : DeviceReports.failed(Causes.text(failure))));
     }
 
-    /** Why nothing can be done in the guest of a VM; empty when it may be. */
-    private String noGuest(String vm) {
-        HostActor.Kept kept = vms.get(vm);
+    /** Returns why the VM's guest cannot be reached, or an empty string if it may be reachable. */
+    private String whyUnreachable(String vm) {
+        HostActor.HostedVm kept = vms.get(vm);
         if (kept == null) {
             return "no VM " + vm + " on host " + hostId;
         }
         VmView view = kept.view();
-        return HostActor.isThere(view) || view.in(VmState.STARTING)
+        return HostActor.isExecutingHere(view) || view.in(VmState.STARTING)
                 ? ""
-                : "VM " + vm + " does not run: it is " + view.state()
+                : "VM " + vm + " is not running: its state is " + view.state()
                         + (view.reason().isEmpty() ? "" : " (" + view.reason() + ")");
     }
 
     private long agentMs(String vm) {
-        HostActor.Kept kept = vms.get(vm);
+        HostActor.HostedVm kept = vms.get(vm);
         return kept != null && kept.record().spec().linux() != null ? AGENT_MS : MAYBE_AGENT_MS;
     }
 }

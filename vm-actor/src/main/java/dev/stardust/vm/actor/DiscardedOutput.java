@@ -3,14 +3,14 @@ package dev.stardust.vm.actor;
 import dev.stardust.vm.agent.Execution;
 import dev.stardust.vm.agent.OutputListener;
 
-/** Lets a command write what it wants and keeps nothing of it. */
-final class IgnoredOutput implements OutputListener {
+/** Discards the output of a command in a guest, and acknowledges it so that the command never blocks. */
+final class DiscardedOutput implements OutputListener {
     // Guarded by this.
     private Execution execution;
     private int early;
 
-    /** The command, of which something may have come before. */
-    Execution of(Execution started) {
+    /** Sets the command, and acknowledges any output that arrived before. */
+    Execution attach(Execution started) {
         int before;
         synchronized (this) {
             execution = started;

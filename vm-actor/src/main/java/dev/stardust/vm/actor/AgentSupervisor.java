@@ -7,10 +7,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * How a host looks after the agent of one running guest, as a plain state machine: events with their time in, steps out. Times are
- * milliseconds of any clock that never goes back.
+ * Supervises the guest agent of one running VM: connecting, guest setup, the main command, pings and health checks. It
+ * is a pure state machine that takes timestamped events and returns the steps to perform. Times are milliseconds on a
+ * monotonic clock.
  */
-final class GuestCare {
+final class AgentSupervisor {
     static final String STARTING = "starting";
     static final String HEALTHY = "healthy";
     static final String UNHEALTHY = "unhealthy";
@@ -28,50 +29,53 @@ final class GuestCare {
     private static final long LONGEST_DELAY_MS = 3_000;
     private static final long PING_INTERVAL_MS = 15_000;
 
-    /** A guest whose host is short of time answers late; one that is silent for so long is not there. */
+    /** A guest on an overloaded host responds late. After this much silence the connection counts as dead. */
     private static final long PING_TIMEOUT_MS = 30_000;
 
     private static final long NEVER = Long.MAX_VALUE;
     private static final long MS_PER_S = 1_000;
 
-    /** What is to be done. */
+    /** An action for the caller to perform. */
     sealed interface Step {}
 
-    /** Steps that need no more to be said. */
+    /** Steps without parameters. */
     enum Do implements Step {
         CONNECT,
         CLOSE,
-        /** Nothing has been done to this guest yet: let others begin there. */
+        /** Save the guest as a cached boot, before anything specific to this VM is done to it. */
         KEEP_BOOT,
-        /** Make a clone somebody of its own, if it is not yet. */
+        /** Give a clone its own identity, unless it has one already. */
         IDENTIFY,
         SET_TIME,
-        /** Mount the VM's volumes and set up what else it is to have; what is done already stays. */
+        /** Mount the volumes and apply the guest settings. This step is idempotent. */
         PREPARE,
         ASK_WORKLOAD,
         START_WORKLOAD,
-        /** Learn of the workload's end; it is there. */
+        /** Attach to the running main command to learn when it exits. */
         FOLLOW,
         PING,
         CHECK_HEALTH,
         STOP_CHECK
     }
 
-    /** The guest looks otherwise than before. */
-    record Tell(GuestView view) implements Step {}
+    /** Report that the guest's readiness or health has changed. */
+    record Report(GuestView view) implements Step {}
 
-    /** The command is over, or could not be started; {@code errno} is Linux's if it could not. */
-    record End(String reason, int code, int errno) implements Step {}
+    /**
+     * Report that the main command has exited or could not be started. In the second case {@code errno} is the Linux
+     * error number.
+     */
+    record Exit(String reason, int code, int errno) implements Step {}
 
     private enum Phase {
         CONNECTING,
         RESTING,
-        /** Connected, and kept as it is for others. */
+        /** Connected, and being saved as a cached boot. */
         KEPT,
-        /** Connected, and being prepared for its command. */
+        /** Connected, and being set up for the main command. */
         PREPARING,
         UP,
-        /** There is nothing to connect to. */
+        /** The VM has no agent socket. */
         ABSENT
     }
 
@@ -88,19 +92,19 @@ final class GuestCare {
     private long checkUntilMs = NEVER;
     private int failures;
     private String health;
-    private boolean over;
+    private boolean exitReported;
     private boolean fresh;
-    private GuestView told = GuestView.NONE;
+    private GuestView reported = GuestView.NONE;
 
     /**
-     * A guest whose agent nobody has spoken to.
+     * Creates the state machine for a guest whose agent has not been contacted yet.
      *
-     * @param clone whether it started as a copy of another guest
-     * @param prepares whether there is something to do before its command, such as volumes
-     * @param command whether there is a command that the VM is there for
-     * @param check how to tell its health, or null
+     * @param clone whether the guest resumed from saved memory
+     * @param prepares whether the guest needs setup before its main command, such as mounting volumes
+     * @param command whether the VM has a main command
+     * @param check the health check, or null
      */
-    GuestCare(boolean clone, boolean prepares, boolean command, HealthCheck check) {
+    AgentSupervisor(boolean clone, boolean prepares, boolean command, HealthCheck check) {
         this.fresh = !clone;
         this.clone = clone;
         this.prepares = prepares;
@@ -121,12 +125,12 @@ final class GuestCare {
         return command;
     }
 
-    /** What was told last. */
+    /** Returns the status that was reported last. */
     GuestView view() {
-        return told;
+        return reported;
     }
 
-    /** When {@link #wake} is due, or the greatest number. */
+    /** Returns when {@link #wake} is due, or {@code Long.MAX_VALUE} for never. */
     long wakeAtMs() {
         return Math.min(Math.min(retryAtMs, Math.min(pingAtMs, pingUntilMs)), Math.min(checkAtMs, checkUntilMs));
     }
@@ -143,15 +147,15 @@ final class GuestCare {
             phase = Phase.KEPT;
             return steps(Do.KEEP_BOOT);
         }
-        return beginOrGoOn(nowMs);
+        return setUpGuest(nowMs);
     }
 
-    /** It was kept, and may be told what to do. */
-    List<Step> goesOn(long nowMs) {
-        return phase == Phase.KEPT ? beginOrGoOn(nowMs) : steps();
+    /** Continues after the cached boot has been saved. */
+    List<Step> bootCached(long nowMs) {
+        return phase == Phase.KEPT ? setUpGuest(nowMs) : steps();
     }
 
-    private List<Step> beginOrGoOn(long nowMs) {
+    private List<Step> setUpGuest(long nowMs) {
         phase = prepares ? Phase.PREPARING : Phase.UP;
         pingAtMs = nowMs + PING_INTERVAL_MS;
         List<Step> steps = clone ? steps(Do.IDENTIFY, Do.SET_TIME) : steps(Do.SET_TIME);
@@ -159,22 +163,22 @@ final class GuestCare {
             steps.add(Do.PREPARE);
             return steps;
         }
-        return begun(steps, nowMs);
+        return addReadySteps(steps, nowMs);
     }
 
     List<Step> prepared(long nowMs) {
         phase = Phase.UP;
-        return begun(steps(), nowMs);
+        return addReadySteps(steps(), nowMs);
     }
 
-    /** Nothing is to run that would write beside the volume. */
+    /** The main command must not run, because it would write to the root disk instead of the missing volume. */
     List<Step> notPrepared(String why, int errno) {
-        return end(why, NOT_STARTED_CODE, errno == 0 ? EIO : errno);
+        return reportExit(why, NOT_STARTED_CODE, errno == 0 ? EIO : errno);
     }
 
-    /** Adds what comes once the guest is ready. */
-    private List<Step> begun(List<Step> steps, long nowMs) {
-        if (over) {
+    /** Adds the steps that follow once the guest is ready. */
+    private List<Step> addReadySteps(List<Step> steps, long nowMs) {
+        if (exitReported) {
             return steps;
         }
         if (command) {
@@ -207,7 +211,7 @@ final class GuestCare {
         return notConnected(nowMs);
     }
 
-    List<Step> workloadIs(WorkloadStatus status, long nowMs) {
+    List<Step> workloadStatus(WorkloadStatus status, long nowMs) {
         delayMs = FIRST_DELAY_MS;
         return switch (status.state()) {
             case NONE -> steps(Do.START_WORKLOAD);
@@ -224,18 +228,18 @@ final class GuestCare {
     List<Step> workloadNotStarted(String why, int errno, long nowMs) {
         return switch (errno) {
             case EBUSY -> workloadRuns(nowMs);
-            case ENOENT -> end("the command cannot be started: " + why, NOT_FOUND_CODE, errno);
-            case EACCES -> end("the command cannot be started: " + why, NOT_EXECUTABLE_CODE, errno);
-            default -> end("the command cannot be started: " + why, NOT_STARTED_CODE, errno);
+            case ENOENT -> reportExit("cannot start the command: " + why, NOT_FOUND_CODE, errno);
+            case EACCES -> reportExit("cannot start the command: " + why, NOT_EXECUTABLE_CODE, errno);
+            default -> reportExit("cannot start the command: " + why, NOT_STARTED_CODE, errno);
         };
     }
 
     List<Step> exited(ExitStatus status) {
-        return end("the command ended with code " + status.code(), status.code(), 0);
+        return reportExit("the command exited with code " + status.code(), status.code(), 0);
     }
 
-    /** The agent answered something else than it should: another connection may do better. */
-    List<Step> misunderstood() {
+    /** The agent sent an unexpected response. Reconnecting may help. */
+    List<Step> protocolError() {
         return steps(Do.CLOSE);
     }
 
@@ -248,7 +252,7 @@ final class GuestCare {
 
     List<Step> checked(boolean good, long nowMs) {
         if (checkUntilMs == NEVER) {
-            return steps(); // It took too long, which was counted.
+            return steps(); // The check timed out and was already counted as failed.
         }
         count(good, nowMs);
         return steps();
@@ -275,13 +279,13 @@ final class GuestCare {
             steps.add(Do.STOP_CHECK);
         }
         if (nowMs >= checkAtMs && phase != Phase.UP) {
-            count(false, nowMs); // A guest that hangs has no agent either.
+            count(false, nowMs); // An unreachable agent counts as a failed check, since the guest may hang.
         } else if (nowMs >= checkAtMs) {
             checkAtMs = NEVER;
             checkUntilMs = nowMs + check.timeoutS() * MS_PER_S;
             steps.add(Do.CHECK_HEALTH);
         }
-        return told(steps);
+        return withReport(steps);
     }
 
     private void expectCheck(long nowMs) {
@@ -301,27 +305,27 @@ final class GuestCare {
         }
     }
 
-    private List<Step> end(String reason, int code, int errno) {
-        if (over) {
+    private List<Step> reportExit(String reason, int code, int errno) {
+        if (exitReported) {
             return steps();
         }
-        over = true;
+        exitReported = true;
         checkAtMs = NEVER;
         checkUntilMs = NEVER;
         List<Step> steps = steps();
-        steps.add(new End(reason, code, errno));
+        steps.add(new Exit(reason, code, errno));
         return steps;
     }
 
     private List<Step> steps(Step... steps) {
-        return told(new ArrayList<>(List.of(steps)));
+        return withReport(new ArrayList<>(List.of(steps)));
     }
 
-    private List<Step> told(List<Step> steps) {
+    private List<Step> withReport(List<Step> steps) {
         GuestView now = new GuestView(phase == Phase.UP, health);
-        if (!now.equals(told)) {
-            told = now;
-            steps.add(new Tell(now));
+        if (!now.equals(reported)) {
+            reported = now;
+            steps.add(new Report(now));
         }
         return steps;
     }

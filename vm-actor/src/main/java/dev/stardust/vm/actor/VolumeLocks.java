@@ -11,33 +11,36 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Lets one at a time have a volume of this host: a VM that writes, VMs that read, or an order. For the host's actor alone. */
-final class VolumeDesk {
+/**
+ * Locks the volumes of this host. At any time a volume is used by one VM that writes, by any number of VMs that read,
+ * or by one volume operation. Confined to the thread of {@link HostActor}.
+ */
+final class VolumeLocks {
     private final VmHost host;
     private final BaseSaver bases;
-    private final Map<String, HostActor.Kept> vms;
+    private final Map<String, HostActor.HostedVm> vms;
 
-    /** Volumes that are worked on; whoever ends the work takes them out. */
+    /** The volumes with an operation in progress. The thread that finishes the operation removes the entry. */
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
 
-    VolumeDesk(VmHost host, BaseSaver bases, Map<String, HostActor.Kept> vms) {
+    VolumeLocks(VmHost host, BaseSaver bases, Map<String, HostActor.HostedVm> vms) {
         this.host = host;
         this.bases = bases;
         this.vms = vms;
     }
 
-    /** Why a VM cannot have these volumes now, for the user; empty if it can. */
-    String inTheWay(String vm, List<VolumeMount> wanted) {
+    /** Returns a message on why the VM cannot use these volumes now, or an empty string if it can. */
+    String conflict(String vm, List<VolumeMount> wanted) {
         return wanted.stream()
                 .map(VolumeMount::name)
                 .filter(busy::contains)
-                .map(VolumeDesk::workedOn)
+                .map(VolumeLocks::busyMessage)
                 .findFirst()
-                .orElseGet(() -> VolumeUse.inTheWay(vm, wanted, uses()));
+                .orElseGet(() -> VolumeUse.conflict(vm, wanted, uses()));
     }
 
-    private static String workedOn(String volume) {
-        return "volume " + volume + " is being copied or changed: try again once that is over";
+    private static String busyMessage(String volume) {
+        return "volume " + volume + " is being copied or changed. Try again when that has finished";
     }
 
     private List<VolumeUse> uses() {
@@ -49,28 +52,30 @@ final class VolumeDesk {
                 .toList();
     }
 
-    /** Deletes one that no VM has. */
+    /** Deletes a volume, unless a VM has it. */
     void delete(String volume, Consumer<VmReply> reply) {
-        List<String> users = VolumeUse.of(volume, uses());
+        List<String> users = VolumeUse.users(volume, uses());
         if (users.isEmpty()) {
-            alone(volume, () -> host.deleteVolume(volume), (how, nothing) -> reply.accept(how));
+            exclusively(volume, () -> host.deleteVolume(volume), (how, nothing) -> reply.accept(how));
         } else {
             reply.accept(VmReply.failed(
-                    "", ErrorCode.CONFLICT, "volume " + volume + " is of these VMs: " + String.join(", ", users)));
+                    "",
+                    ErrorCode.CONFLICT,
+                    "cannot delete volume " + volume + ": it is attached to these VMs: " + String.join(", ", users)));
         }
     }
 
-    /** Does it, unless a VM is in the way. */
-    void take(VolumeOrder order) {
+    /** Performs a volume operation, unless a running VM conflicts with it. */
+    void perform(VolumeOrder order) {
         String volume = order.volume();
         String reader = user(volume, false);
         String other = order.verb() == VolumeOrder.Verb.KEEP ? user(volume, true) : reader;
         if (other != null) {
-            refuse(order, "volume " + volume + " is in use by VM " + other + ": stop that first", other);
-        } else if (VolumeUse.of(volume, uses()).stream().anyMatch(bases::isBusy)) {
-            refuse(order, workedOn(volume), null);
+            refuse(order, "volume " + volume + " is in use by VM " + other + ". Stop that VM first", other);
+        } else if (VolumeUse.users(volume, uses()).stream().anyMatch(bases::isBusy)) {
+            refuse(order, busyMessage(volume), null);
         } else {
-            alone(volume, () -> bases.atVolume(order, reader != null), (how, content) -> order.replyTo()
+            exclusively(volume, () -> bases.atVolume(order, reader != null), (how, content) -> order.replyTo()
                     .tell(new VolumeOrder.Done(how, content, null)));
         }
     }
@@ -79,19 +84,19 @@ final class VolumeDesk {
         order.replyTo().tell(new VolumeOrder.Done(VmReply.failed("", ErrorCode.CONFLICT, why), null, vm));
     }
 
-    /** A VM that runs with it, or null. */
+    /** Returns a running VM that uses the volume (or writes to it, if {@code writing}), or null. */
     private String user(String volume, boolean writing) {
         List<VolumeMount> wanted = List.of(new VolumeMount(volume, "", writing, 0));
         return uses().stream()
-                .filter(use -> !VolumeUse.inTheWay("", wanted, List.of(use)).isEmpty())
+                .filter(use -> !VolumeUse.conflict("", wanted, List.of(use)).isEmpty())
                 .map(VolumeUse::vm)
                 .findFirst()
                 .orElse(null);
     }
 
-    private <T> void alone(String volume, Supplier<CompletionStage<T>> work, BiConsumer<VmReply, T> reply) {
+    private <T> void exclusively(String volume, Supplier<CompletionStage<T>> work, BiConsumer<VmReply, T> reply) {
         if (!busy.add(volume)) {
-            reply.accept(VmReply.failed("", ErrorCode.CONFLICT, workedOn(volume)), null);
+            reply.accept(VmReply.failed("", ErrorCode.CONFLICT, busyMessage(volume)), null);
             return;
         }
         work.get().whenComplete((result, failure) -> {

@@ -24,31 +24,34 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** What clones begin with: the RAM of their bases, a file each that all of them map, and states. */
-final class VmBases {
-    /** Fits a frame of the worker's protocol. */
+/**
+ * Fetches the saved memory and device state that VMs resume from. Each saved memory is cached as one file, which all
+ * its clones on this host map.
+ */
+final class SavedMemories {
+    /** The state must fit in one frame of the worker protocol. */
     private static final long MAX_STATE_BYTES = 15 << 20;
 
-    private static final String END = ".mem";
-    private static final int MOST_UNUSED = 8;
+    private static final String SUFFIX = ".mem";
+    private static final int MAX_UNUSED = 8;
 
     private final Path folder;
     private final RingTier chunks;
 
     private final LazyMemories lazy;
 
-    VmBases(Path folder, RingTier chunks, LazyMemories lazy) {
+    SavedMemories(Path folder, RingTier chunks, LazyMemories lazy) {
         this.folder = folder;
         this.chunks = chunks;
         this.lazy = lazy;
     }
 
-    /** Where the RAM of a VM's base is, if it is here. */
+    /** Returns the path of the saved memory's file, which may not exist. */
     Path file(ResolvedSpec spec) {
-        return folder.resolve(spec.memory() + END);
+        return folder.resolve(spec.memory() + SUFFIX);
     }
 
-    /** The file with all the RAM of a VM's base, made when it is not there; null if it has none. */
+    /** Returns the path of the complete memory file, and fetches it first if necessary. */
     String memory(ResolvedSpec spec) throws IOException {
         if (spec.memory() == null) {
             return null;
@@ -68,8 +71,8 @@ final class VmBases {
         return file.toString();
     }
 
-    /** As {@link #memory}, or a file that is filled while the VM with that folder runs; see {@link LazyMemories#begin}. */
-    String memoryAtOnce(ResolvedSpec spec, Path vm, boolean alone) throws IOException {
+    /** Like {@link #memory}, but may return a file that is filled while the VM runs. See {@link LazyMemories#begin}. */
+    String lazyMemory(ResolvedSpec spec, Path vm, boolean alone) throws IOException {
         Path file = file(spec);
         if (!Files.exists(file)) {
             Files.createDirectories(folder);
@@ -80,31 +83,33 @@ final class VmBases {
         return memory(spec);
     }
 
-    /** Completes when all the memory is here that a VM went on from. */
+    /** Completes when lazy loading of the saved memory has finished. */
     CompletableFuture<Void> arrived(ResolvedSpec spec) {
         return lazy.arrived(file(spec));
     }
 
-    /** Refuses to take the holes of a file that nobody fills for the memory of the VM with that folder. */
+    /**
+     * Fails if lazy loading stopped early for the VM in that directory, so that missing pages are not saved as zeros.
+     */
     void requireWhole(ResolvedSpec spec, Path vm) {
         if (Files.exists(ArrivingFile.wanted(vm)) && !Files.exists(file(spec))) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "a part of the memory of VM " + spec.name()
-                            + " has not come: see its node's log, and restart that node");
+                    "part of the memory of VM " + spec.name()
+                            + " could not be fetched from other hosts. Check the log of its node, and restart that node");
         }
     }
 
-    /** Goes on to bring the memory of a VM that has run on without its node. */
+    /** Resumes lazy loading for a VM that kept running while its node was down. */
     void resume(ResolvedSpec spec, Path vm) throws IOException {
         if (spec.memory() != null) {
             lazy.resume(ChunkId.ofHex(spec.memory()), file(spec), vm);
         }
     }
 
-    /** Deletes what was arriving for none of these memories; before any VM starts. */
+    /** Deletes partly loaded memory files, except those in {@code running}. Call it before any VM starts. */
     void removeLeftovers(Set<String> running) throws IOException {
-        for (Path file : files(END + ArrivingFile.END)) {
+        for (Path file : files(SUFFIX + ArrivingFile.END)) {
             if (!running.contains(id(file))) {
                 ArrivingFile.delete(file);
             }
@@ -126,13 +131,14 @@ final class VmBases {
     }
 
     /**
-     * Deletes what no VM here goes on from, but for what was used last: it is made again when it is wanted.
+     * Deletes the memory files that no VM on this host uses, except the most recent ones. They are fetched again on
+     * demand.
      *
-     * @param vms those of this host; asked for only if there is much
+     * @param vms supplies the memories in use; called only if there are many files
      */
-    synchronized void tidy(Needed vms) throws IOException {
-        List<Path> files = files(END);
-        if (files.size() <= MOST_UNUSED) {
+    synchronized void evict(Needed vms) throws IOException {
+        List<Path> files = files(SUFFIX);
+        if (files.size() <= MAX_UNUSED) {
             return;
         }
         Set<String> needed = vms.memories();
@@ -142,16 +148,16 @@ final class VmBases {
             used.put(file, Files.getLastModifiedTime(file));
         }
         files.sort(Comparator.comparing(used::get));
-        for (Path old : files.subList(0, Math.max(0, files.size() - MOST_UNUSED))) {
+        for (Path old : files.subList(0, Math.max(0, files.size() - MAX_UNUSED))) {
             ArrivingFile.delete(LazyMemories.arriving(old));
             Files.deleteIfExists(old);
         }
     }
 
-    /** Tells the ids of memories that VMs of this host have. */
+    /** Supplies the ids of the saved memories that VMs on this host use. */
     @FunctionalInterface
     interface Needed {
-        /** Reads what is kept of the VMs. */
+        /** Reads the ids from the VM records. */
         Set<String> memories() throws IOException;
     }
 
@@ -163,8 +169,8 @@ final class VmBases {
 
     private byte[] whole(Manifest manifest) throws IOException {
         if (manifest.sizeBytes() > MAX_STATE_BYTES) {
-            throw new IOException(
-                    "the base's state has " + manifest.sizeBytes() + " bytes, a worker takes " + MAX_STATE_BYTES);
+            throw new IOException("the saved device state has " + manifest.sizeBytes() + " bytes, but the limit is "
+                    + MAX_STATE_BYTES);
         }
         byte[] bytes = new byte[(int) manifest.sizeBytes()];
         for (int i = 0; i < manifest.count(); i++) {

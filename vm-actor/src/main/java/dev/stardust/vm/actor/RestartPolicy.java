@@ -5,21 +5,24 @@ import dev.stardust.vm.spec.Rules;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
-/** Whether and when a VM at rest starts by itself. Pure. */
-final class Restarts {
-    /** After so long a life its failures before count no more. */
-    static final long FORGIVEN_MS = 600_000;
+/**
+ * Evaluates a VM's restart policy: whether a VM that is not running restarts automatically, and after what delay. It
+ * has no side effects.
+ */
+final class RestartPolicy {
+    /** A VM that has run this long gets its restart count reset. */
+    static final long RESET_AFTER_MS = 600_000;
 
     private static final long FIRST_DELAY_MS = 1_000;
     private static final long LONGEST_DELAY_MS = 60_000;
-    private static final int MOST_DOUBLINGS = 6;
+    private static final int MAX_DOUBLINGS = 6;
 
-    private Restarts() {}
+    private RestartPolicy() {}
 
     /**
-     * How long after its end; empty if it does not.
+     * Returns the delay before the restart, or empty if the VM does not restart.
      *
-     * @param boot names the host's present boot
+     * @param boot the host's current boot id
      */
     static OptionalLong delayMs(Rules rules, VmRecord vm, String boot) {
         boolean drained = vm.wasStoppedFor(StopCause.Kind.DRAIN);
@@ -32,22 +35,23 @@ final class Restarts {
                         drained || (!boot.equals(vm.stoppedIn()) && !vm.wasStoppedFor(StopCause.Kind.UNWANTED));
                 };
         return starts
-                ? OptionalLong.of(Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS << Math.min(vm.restarts(), MOST_DOUBLINGS)))
+                ? OptionalLong.of(Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS << Math.min(vm.restarts(), MAX_DOUBLINGS)))
                 : OptionalLong.empty();
     }
 
-    /** What a user reads after the reason why it rests; may be empty. */
-    static String words(Rules rules, VmRecord vm, String boot) {
+    /** Returns the note on the next restart for the VM's status; may be empty. */
+    static String describe(Rules rules, VmRecord vm, String boot) {
         OptionalLong delay = delayMs(rules, vm, boot);
         if (delay.isPresent() && vm.wasStoppedFor(StopCause.Kind.DRAIN)) {
-            return "a restart follows after 'stardust node ready'";
+            return "restarts after 'stardust node ready'";
         }
         if (delay.isPresent()) {
+            // The CLI, also of older versions, looks for " follows after ".
             return "restart " + (vm.restarts() + 1) + " follows after "
                     + TimeUnit.MILLISECONDS.toSeconds(delay.getAsLong()) + " s";
         }
         return vm.stoppedIn() == null && hasFailed(vm) && isGivenUp(rules, vm)
-                ? "given up after " + vm.restarts() + " restarts"
+                ? "gave up after " + vm.restarts() + " restarts"
                 : "";
     }
 
