@@ -1,6 +1,6 @@
-# Six VMs of the built-in test guest with a Debian disk each, spread over the hosts.
-# The guest reads its whole disk and prints its SHA-256, then verifies and rewrites a working set,
-# writes to its disk and reads it back, counts, and sleeps in between.
+# Six VMs for './stardust demo', spread over the hosts. Each runs the built-in test guest and has a Debian disk.
+# The guest reads its whole disk and prints the SHA-256. It then loops: it verifies and rewrites part of its memory,
+# writes to its disk and reads the data back, prints a numbered heartbeat, and sleeps.
 name: demo
 vms:
   - name: star

@@ -1,8 +1,9 @@
-# Six Linux VMs of busybox on the portable hypervisor, which needs no KVM, spread over the hosts
-# ('stardust image build busybox' makes their image).
-# The first has an address on the hosts' bridge br0. It serves pages, and all the while it writes numbered records to
-# its disk, each durable, and reads back the one that it wrote 7 records before: from the disk, since the page cache
-# is dropped. What it found, it tells at /check: records written, records that were wrong.
+# Six Linux VMs for './stardust demo', spread over the hosts. They run on QEMU, so they need no KVM.
+# Build the image first: stardust image build busybox
+#
+# The VM "web" has an address on the hosts' bridge br0 and serves pages. Meanwhile it writes numbered records to its
+# disk and syncs each one. After each write, it drops the page cache and verifies the record from seven writes earlier.
+# The page /check shows two numbers: records written, and records that were wrong.
 name: linux
 vms:
   - name: web
@@ -14,7 +15,7 @@ vms:
     networks:
       - type: bridged
         bridge: br0
-    args: stardust.ip=10.71.0.2/24,, norandmaps   # fixed addresses spare emulation half of its work
+    args: stardust.ip=10.71.0.2/24,, norandmaps   # without ASLR, emulation has about half the work
     command:
       - sh
       - -c

@@ -1,4 +1,5 @@
-# Two VMs of the built-in test guest on whichever hypervisor their host has: they verify their memory, count and sleep in between.
+# Two VMs that run the built-in test guest, on whichever hypervisor their host has.
+# Each guest loops: it verifies its memory, prints a numbered heartbeat, and sleeps.
 name: native
 vms:
   - name: native

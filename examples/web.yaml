@@ -1,6 +1,6 @@
-# A web server in a Linux VM of its own, on any host: KVM where that runs Linux, else QEMU.
-# First: stardust image build busybox. Then: curl http://127.0.0.1:8080/
-# On KVM with NAT by a bridge the port is at the host's other addresses, not at 127.0.0.1 (docs/guides/operations.md).
+# A web server in a Linux VM. It runs on KVM if the host's KVM can run Linux, and otherwise on QEMU.
+# Build the image first: stardust image build busybox
+# After the deploy, on the VM's host: curl http://127.0.0.1:8080/
 name: web
 vms:
   - name: web

@@ -1,0 +1,142 @@
+package dev.stardust.chaos;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.linux.Pty;
+import dev.stardust.ops.build.CloudKernel;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Types the commands of the README's first VM and first cluster into a shell, as a new user would. The only change to
+ * the commands is a temporary directory in place of {@code /var/lib} and {@code /tmp}. The shell has its own network
+ * namespace, so the README's ports are free, and its own PID namespace, so no process outlives the test.
+ */
+@Tag("linux-portable")
+class ReadmeTest {
+    private static final Duration TIMEOUT = Duration.ofMinutes(4);
+    private static final String PROMPT_START = "[exit code ";
+    private static final String PROMPT_END = "]> ";
+
+    @TempDir
+    Path directory;
+
+    /** The output of each command, in the order in which the commands ran. */
+    private final Map<String, String> outputs = new LinkedHashMap<>();
+
+    @Test
+    void firstVmAndFirstClusterWorkAsWritten() throws Exception {
+        // The shell has no network, so the packages that 'image build' downloads must be in the cache.
+        CloudKernel.newest().download();
+
+        String readme = Files.readString(Cli.home().resolve("README.md"));
+        try (Pty shell = startShell()) {
+            awaitSuccess(shell, "bash");
+            // A minimal Debian has no curl, and './stardust test' does not install it.
+            type(shell, "command -v curl || curl() { busybox wget -qO- \"$@\"; }");
+
+            for (String command : commands(readme, "A first VM")) {
+                type(shell, command);
+            }
+            assertTrue(outputOf("curl http").contains(readme), "the VM did not serve the whole README");
+            assertEquals(
+                    List.of("web-1"),
+                    outputOf("./stardust snapshot create")
+                            .lines()
+                            .filter("web-1"::equals)
+                            .toList());
+
+            for (String command : commands(readme, "A first cluster")) {
+                type(shell, command);
+            }
+            String ps = outputOf("./stardust ps");
+            assertEquals(2, runningOn(ps, "node-1").size(), ps);
+            assertEquals(2, runningOn(ps, "node-2").size(), ps);
+            assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
+
+            // Returns only if the README's last command has stopped both nodes.
+            type(shell, "wait");
+            shell.send("exit\n");
+            assertEquals(0, shell.await(TIMEOUT), shell::shown);
+        }
+    }
+
+    private Pty startShell() throws IOException {
+        List<String> command = new ArrayList<>(List.of("unshare"));
+        if (!System.getProperty("user.name").equals("root")) {
+            command.addAll(List.of("--user", "--map-root-user"));
+        }
+        command.addAll(List.of("--net", "--pid", "--kill-child", "--mount-proc", "sh", "-ec"));
+        command.add(
+                """
+                PATH=$PATH:/usr/sbin
+                ip link set lo up
+                mount -t tmpfs shm /dev/shm
+                cd "$1"
+                PS1=$2 exec bash --norc --noediting -i
+                """);
+        command.addAll(List.of("sh", Cli.home().toString(), PROMPT_START + "$?" + PROMPT_END));
+        return Pty.start(
+                command,
+                Map.of("STARDUST_DATA", directory + "/stardust", "HISTFILE", "/dev/null", "no_proxy", "127.0.0.1"));
+    }
+
+    /** Returns the commands in a section's unlabelled code blocks, with continuation lines joined and comments removed. */
+    private static List<String> commands(String readme, String heading) {
+        String section = readme.split("\n## " + heading + "\n", 2)[1].split("\n## ", 2)[0];
+        List<String> commands = Pattern.compile("(?s)\n\n```\n(.*?)```")
+                .matcher(section)
+                .results()
+                .flatMap(block -> block.group(1).replace("\\\n", "").lines())
+                .map(line -> line.replaceFirst(" +#.*", ""))
+                .toList();
+        assertFalse(commands.isEmpty(), "no commands under " + heading);
+        return commands;
+    }
+
+    /** Runs one command, does what the README's comment on it asks for, and requires exit code 0. */
+    private void type(Pty shell, String command) throws IOException, InterruptedException {
+        shell.send(command.replaceAll("/var/lib/|/tmp/", Matcher.quoteReplacement(directory + "/")) + "\n");
+        if (command.contains(" run -it ")) {
+            shell.expect("# ", TIMEOUT);
+            shell.send("echo $((6 * 7))th; exit\n");
+            shell.expect("42th", TIMEOUT);
+        }
+        outputs.put(command, awaitSuccess(shell, command));
+        if (command.endsWith("&")) {
+            shell.expect("listens on", TIMEOUT);
+        }
+    }
+
+    private static String awaitSuccess(Pty shell, String command) throws InterruptedException {
+        String output = shell.expect(PROMPT_START, TIMEOUT).replace("\r\n", "\n");
+        assertEquals("0", shell.expect(PROMPT_END, TIMEOUT), () -> "exit code of " + command + "\n" + shell.shown());
+        return output;
+    }
+
+    private String outputOf(String commandStart) {
+        return outputs.entrySet().stream()
+                .filter(entry -> entry.getKey().startsWith(commandStart))
+                .map(Map.Entry::getValue)
+                .findFirst()
+                .orElseThrow(() -> new AssertionError("the README has no command '" + commandStart + "'"));
+    }
+
+    private static List<String> runningOn(String ps, String host) {
+        Matcher rows = Pattern.compile("(?m)^(\\S+) +running.*? " + host + " ").matcher(ps);
+        return rows.results().map(row -> row.group(1)).toList();
+    }
+}
