@@ -28,14 +28,14 @@ import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
 /**
- * The HTTP API of a node, JSON under {@code /v1}. It runs outside the actor system and so outlives it. Every request
- * carries the token of the node's token file as a bearer.
+ * The HTTP server of a node, which serves the JSON API under {@code /v1}. It runs outside the actor system, so it
+ * survives a restart of the actors. Requests must carry the node's API token as a bearer token.
  */
 public final class ApiServer implements AutoCloseable {
-    /** The word that the header with a file's name becomes. */
+    /** The header that carries the name of a deployment file, and the {@link Call} parameter that holds its value. */
     public static final String FILE_NAME = "X-File-Name";
 
-    /** The header in which a client names its user, and the word that tells who asks. */
+    /** The header in which a client names its user, and the {@link Call} parameter that identifies the caller. */
     public static final String ASKER = "X-Stardust-User";
 
     private static final int ANSWER_TIMEOUT_S = 60;
@@ -51,15 +51,15 @@ public final class ApiServer implements AutoCloseable {
     private int port;
 
     /**
-     * A server that is not listening yet.
+     * Creates a server that is not listening yet.
      *
-     * @param token what clients must present
+     * @param token the API token that clients must present
      */
     public ApiServer(Routes routes, String token) {
         this(routes, () -> token);
     }
 
-    /** One that may speak TLS, and whose token may become another. */
+    /** Creates a server whose API token and TLS settings may change while it runs. */
     public ApiServer(Routes routes, Door door) {
         this.routes = routes;
         this.door = door;
@@ -75,7 +75,7 @@ public final class ApiServer implements AutoCloseable {
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
         server.error(404, ctx -> {
             if (ctx.result() == null || ctx.result().isEmpty() || ctx.result().startsWith("Endpoint")) {
-                fail(ctx, new ClusterException(ErrorCode.NOT_FOUND, "no " + ctx.method() + " " + ctx.path()));
+                fail(ctx, new ClusterException(ErrorCode.NOT_FOUND, "unknown API route " + ctx.method() + " " + ctx.path()));
             }
         });
         routes.on(
@@ -86,7 +86,7 @@ public final class ApiServer implements AutoCloseable {
                 "/v1/openapi.json", ctx -> ctx.contentType("application/json").result(description));
     }
 
-    /** Listens; fails with a clear message when the port is taken. */
+    /** Starts listening. Throws a {@link ClusterException} if the port is in use. */
     public void start(String host, int port) {
         this.host = host;
         this.port = port;
@@ -95,12 +95,11 @@ public final class ApiServer implements AutoCloseable {
         } catch (RuntimeException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot listen on " + host + ":" + port + " (" + rootMessage(e)
-                            + "): is another node running? choose other ports with --port-base");
+                    "cannot listen on " + host + ":" + port + " (" + rootMessage(e) + "). Stop the other node if one is running, or choose other ports with --port-base");
         }
     }
 
-    /** None takes a thread while it waits: many may. */
+    /** Registers an asynchronous handler. A waiting request holds no thread, so many requests can wait at once. */
     private <Q, A> void serve(Operation<Q, A> operation) {
         server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
             UnknownInput unknown = new UnknownInput(operation, routes.hasDryRun(operation));
@@ -181,13 +180,13 @@ public final class ApiServer implements AutoCloseable {
                     new ClusterException(
                             ErrorCode.REFUSED,
                             door.tls().isPresent()
-                                    ? "this node speaks TLS to other machines: put authority.pem of its data folder beside your token file; a node joins by 'cluster join --token'"
-                                    : "this node is in no cluster yet, and takes commands only on its own machine"));
+                                    ? "this node requires TLS from other hosts. Copy authority.pem from its data directory next" + " to your token file. To join a node, use 'stardust cluster join' with --token"
+                                    : "this node is not in a cluster yet, so it only accepts commands from its own host"));
             ctx.status(HttpStatus.FORBIDDEN).skipRemainingHandlers();
             return;
         }
         if (secure && ctx.method() == HandlerType.POST && ctx.path().equals("/v1" + Clusters.ENROL.path())) {
-            return; // Its body has a token of another kind.
+            return; // The request body carries a join token instead.
         }
         String given = ctx.header("Authorization");
         byte[] token = ("Bearer " + door.token()).getBytes(StandardCharsets.UTF_8);
@@ -196,8 +195,7 @@ public final class ApiServer implements AutoCloseable {
                     ctx,
                     new ClusterException(
                             ErrorCode.REFUSED,
-                            "wrong or missing API token: give the node's token file with --token-file or"
-                                    + " STARDUST_TOKEN_FILE"));
+                            "wrong or missing API token: pass the node's token file with --token-file or" + " STARDUST_TOKEN_FILE"));
             ctx.header("WWW-Authenticate", "Bearer")
                     .status(HttpStatus.UNAUTHORIZED)
                     .skipRemainingHandlers();

@@ -3,13 +3,13 @@ package dev.stardust.ops.api;
 import java.util.List;
 
 /**
- * How an imported image boots. A null field takes the value that is found in the image.
+ * The boot options of an imported image. A null field takes the value that is found in the image.
  *
  * @param kernel name of a kernel of the cluster
  * @param root the root filesystem, as in the kernel argument {@code root=}
  * @param rootType the type of the root filesystem
  * @param init {@code agent}, or the path of the first process
- * @param args more kernel arguments
+ * @param args additional kernel arguments
  * @param command the default command; may be empty
  * @deprecated Belongs to {@link NodeOperations}. Use {@code Images.Import}.
  */

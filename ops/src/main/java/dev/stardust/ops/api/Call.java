@@ -6,34 +6,34 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * An operation that is asked for.
+ * One API request, as its handler receives it.
  *
- * @param body what its body says, null if it has none
- * @param words those of its address: what fills the braces of its path, and what follows the question mark
- * @param job tells how far a long one is
+ * @param body the parsed request body, or null if there is none
+ * @param words the path and query parameters, by name
+ * @param job receives the progress of a long-running operation
  */
 public record Call<Q>(Q body, Map<String, List<String>> words, Job job) {
-    /** One without a job that anybody looks at. */
+    /** Creates a request whose progress is not reported to anyone. */
     public static <Q> Call<Q> of(Q body, Map<String, List<String>> words) {
         return new Call<>(body, words, new Job(""));
     }
 
-    /** A word of that name, which an operation's path has. */
+    /** Returns the first value of a parameter that is known to be present, such as a path parameter. */
     public String word(String name) {
         return words.get(name).get(0);
     }
 
-    /** All words of that name. */
+    /** Returns all values of a parameter. */
     public List<String> all(String name) {
         return words.getOrDefault(name, List.of());
     }
 
-    /** Whether that is said to be true. */
+    /** Returns whether a parameter is set to {@code true}. */
     public boolean is(String name) {
         return all(name).contains("true");
     }
 
-    /** A number of that name, 0 if there is none. */
+    /** Returns a numeric parameter, or 0 if it is absent. */
     public long number(String name) {
         String text = all(name).isEmpty() ? "0" : word(name);
         if (!text.matches("[0-9]{1,18}")) {

@@ -3,17 +3,17 @@ package dev.stardust.ops.api;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
 
-/** Who gets into a node's API. */
+/** The authentication settings of a node's HTTP API: its token and its TLS configuration. */
 public interface Door {
-    /** What clients must present. */
+    /** Returns the API token that clients must present. */
     String token();
 
-    /** What it speaks TLS with, once it has that. */
+    /** Returns the server's TLS context, or empty while the node has no certificate. */
     default Optional<SSLContext> tls() {
         return Optional.empty();
     }
 
-    /** Whether other machines may speak plain text to it. */
+    /** Returns whether other hosts may connect without TLS. */
     default boolean takesPlainText() {
         return true;
     }

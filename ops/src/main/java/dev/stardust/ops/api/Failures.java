@@ -10,7 +10,7 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Turns any failure into one that a user can read. */
+/** Converts exceptions into API errors, each with an error code and a message for the user. */
 public final class Failures {
     private static final Logger LOG = LoggerFactory.getLogger(Failures.class);
 
@@ -24,8 +24,7 @@ public final class Failures {
         if (cause instanceof TimeoutException) {
             return new ClusterException(
                     ErrorCode.TIMEOUT,
-                    "no answer in time" + (cause.getMessage() == null ? "" : ": " + cause.getMessage())
-                            + "; the node's log may tell why");
+                    "the request timed out" + (cause.getMessage() == null ? "" : ": " + cause.getMessage()) + ". Check the node's log for the cause");
         }
         if (diskFull(cause)) {
             return new ClusterException(
@@ -41,10 +40,10 @@ public final class Failures {
                 ErrorCode.INTERNAL, cause.getMessage() == null ? cause.toString() : cause.getMessage());
     }
 
-    /** Whether something failed because no space was left. */
+    /** Returns whether a failure was caused by a full disk. */
     public static boolean diskFull(Throwable failure) {
         for (Throwable t = failure; t != null; t = t.getCause()) {
-            // The JDK tells ENOSPC by its text alone.
+            // The JDK reports ENOSPC only in the message text.
             boolean told =
                     t instanceof IOException && String.valueOf(t.getMessage()).contains("No space left on device");
             if (told || t instanceof DiskFullException) {

@@ -9,7 +9,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
-/** Something that takes longer than a request: clients poll it by id. Updated by one thread, read by many. */
+/**
+ * A long-running API operation, such as an import or a migration. Clients poll its progress and result by id. One
+ * thread updates it, and any thread may read it.
+ */
 public final class Job {
     private final String id;
     private final Set<Runnable> waiting = ConcurrentHashMap.newKeySet();
@@ -21,7 +24,7 @@ public final class Job {
     private volatile String message = "";
     private volatile ClusterException refusal;
 
-    /** One that has just begun. */
+    /** Creates a job in the state {@code running}. */
     public Job(String id) {
         this.id = id;
     }
@@ -30,13 +33,13 @@ public final class Job {
         return id;
     }
 
-    /** Progress in bytes. */
+    /** Reports progress in bytes. */
     public void progress(long doneBytes, long totalBytes) {
         total = totalBytes;
         done = doneBytes;
     }
 
-    /** What is known so far; must not be changed afterwards. */
+    /** Publishes a partial result. The caller must not modify it afterwards. */
     public void partial(Object soFar) {
         result = soFar;
     }
@@ -59,7 +62,7 @@ public final class Job {
         waiting.forEach(Runnable::run);
     }
 
-    /** How it stands as soon as it has ended, or after so long. */
+    /** Returns the job's state as soon as the job finishes, or after {@code ms} milliseconds. */
     CompletionStage<Api.JobState> showWithin(long ms) {
         CompletableFuture<Void> due = new CompletableFuture<>();
         Runnable wake = () -> due.complete(null);
@@ -68,14 +71,14 @@ public final class Job {
             waiting.remove(wake);
             return CompletableFuture.completedStage(show());
         }
-        // Not on the thread that ends the job, nor on the one of all timers: the answer is written to a socket.
+        // The response is written to a socket, which must not block the job's thread or the shared timer thread.
         return due.completeOnTimeout(null, ms, TimeUnit.MILLISECONDS).thenApplyAsync(now -> {
             waiting.remove(wake);
             return show();
         });
     }
 
-    /** Why it failed, null if it did not. */
+    /** Returns the job's failure, or null if it has not failed. */
     ClusterException refusal() {
         return refusal;
     }

@@ -9,12 +9,12 @@ import java.util.UUID;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** The jobs of a node; ended ones are forgotten when there are too many. */
+/** The long-running API jobs of a node, by id. When the table is full, the oldest finished jobs are dropped. */
 final class JobTable {
     private static final int MAX_JOBS = 500;
     private final Map<String, Job> jobs = new LinkedHashMap<>();
 
-    /** Starts a job whose work ends with the stage that {@code work} returns. */
+    /** Starts a job that finishes when the stage returned by {@code work} completes. */
     Job start(Function<Job, ? extends CompletionStage<?>> work) {
         Job job = new Job(UUID.randomUUID().toString());
         synchronized (jobs) {
@@ -35,7 +35,7 @@ final class JobTable {
         synchronized (jobs) {
             Job job = jobs.get(id);
             if (job == null) {
-                throw new ClusterException(ErrorCode.NOT_FOUND, "no job " + id + ": the node may have been restarted");
+                throw new ClusterException(ErrorCode.NOT_FOUND, "job " + id + " does not exist: the node may have been restarted");
             }
             return job;
         }
@@ -49,7 +49,7 @@ final class JobTable {
             }
         }
         if (jobs.size() >= MAX_JOBS) {
-            throw new ClusterException(ErrorCode.REFUSED, "this node has " + MAX_JOBS + " jobs under way: try later");
+            throw new ClusterException(ErrorCode.REFUSED, "this node is already running " + MAX_JOBS + " jobs, which is the limit: try again later");
         }
     }
 

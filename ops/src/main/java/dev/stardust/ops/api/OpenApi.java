@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Describes operations as OpenAPI 3.0 does, from the records that they take and answer. */
+/** Generates the OpenAPI 3.0 document of the HTTP API from the request and response records of its operations. */
 final class OpenApi {
     private static final Pattern WORD = Pattern.compile("\\{(\\w+)}");
 
@@ -73,7 +73,7 @@ final class OpenApi {
                 .putObject(operation.isLong() ? "202" : "200")
                 .put(
                         "description",
-                        operation.isLong() ? "A job, whose result is what is described as x-result." : "Done.");
+                        operation.isLong() ? "The job was started. Poll GET /jobs/{job} for its result, whose schema is given in x-result." : "Done.");
         content(told, "application/json", answer);
         if (operation.isLong()) {
             told.set("x-result", schema(operation.answer()));

@@ -19,7 +19,10 @@ import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.util.component.LifeCycle;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
 
-/** Takes TLS at the port of plain HTTP. Nothing of it is loaded before the first such connection. */
+/**
+ * Lets the API server accept TLS and plain HTTP on the same port. The TLS classes are loaded on the first TLS
+ * connection.
+ */
 final class OptionalTls extends AbstractConnectionFactory implements ConnectionFactory.Detecting {
 
     private final Door door;

@@ -27,7 +27,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Reads what somebody asks; what is wrong with it is told by its field. */
+/** Parses and validates the bodies of API requests. Errors name the invalid field. */
 final class Requests {
     private static final ObjectMapper STRICT = Api.JSON.copy();
 
@@ -69,7 +69,7 @@ final class Requests {
         }
     }
 
-    /** The same of one whose bytes came as they are. */
+    /** Parses a request whose body is raw bytes and whose other fields are in a header. */
     static <Q> Q read(PlainBytes body, Class<Q> type, UnknownInput unknown) {
         return read(() -> reader(type, unknown).treeToValue(body.joined(type), type));
     }
@@ -97,7 +97,10 @@ final class Requests {
         });
     }
 
-    /** An operation without a body knows no field. The body may be JSON, or a form as {@code curl -d} sends it. */
+    /**
+     * Reports every field as unknown, for an operation that takes no body. The body may be JSON, or a form as {@code
+     * curl -d} sends it.
+     */
     private static void reportAllFields(String body, UnknownInput unknown) {
         try {
             reportFields(STRICT.readTree(body), Void.class, unknown);
@@ -117,7 +120,7 @@ final class Requests {
         try {
             Q request = reader.read();
             if (request == null) {
-                throw usage("the request's body is null");
+                throw usage("the request body is null: send a JSON object");
             }
             requireNeeded(request);
             return request;
@@ -133,29 +136,28 @@ final class Requests {
                     .filter(name -> name != null)
                     .collect(Collectors.joining("."));
             Class<?> wanted = e instanceof MismatchedInputException mismatch ? mismatch.getTargetType() : null;
-            throw usage("the request's " + (field.isEmpty() ? "body" : "field '" + field + "'") + " must be "
-                    + words(wanted));
+            throw usage("the request " + (field.isEmpty() ? "body" : "field '" + field + "'") + " must be " + words(wanted));
         } catch (JsonProcessingException e) {
             throw noJson(e);
         }
     }
 
     private static ClusterException noJson(JsonProcessingException e) {
-        return usage("the request's body is no JSON: " + e.getOriginalMessage());
+        return usage("the request body is not valid JSON: " + e.getOriginalMessage());
     }
 
     private static String words(Class<?> wanted) {
         if (wanted == String.class) {
-            return "a text";
+            return "a string";
         }
         if (wanted == byte[].class) {
-            return "bytes in base64";
+            return "a base64 string";
         }
         if (wanted == boolean.class || wanted == Boolean.class) {
             return "true or false";
         }
         boolean list = wanted != null && Collection.class.isAssignableFrom(wanted);
-        return wanted != null && wanted.isPrimitive() ? "a whole number" : list ? "a list" : "a JSON object";
+        return wanted != null && wanted.isPrimitive() ? "an integer" : list ? "a list" : "a JSON object";
     }
 
     private static void requireNeeded(Object request) {
@@ -165,7 +167,7 @@ final class Requests {
         }
         for (RecordComponent field : fields) {
             if (field.isAnnotationPresent(Needed.class) && isMissing(request, field)) {
-                throw usage("the request needs the text field '" + field.getName() + "'");
+                throw usage("the request lacks the required field '" + field.getName() + "'");
             }
         }
     }

@@ -10,11 +10,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Who does what a node can be asked for: over HTTP, and within a process. */
+/**
+ * The routing table of a node: maps each API operation to its handler. It serves both HTTP requests and in-process
+ * calls.
+ */
 public final class Routes {
-    /** Does an operation; what it fails with the user reads. */
+    /** Handles one API operation. The message of a failure is shown to the user. */
     public interface Handler<Q, A> {
-        /** Does it. */
+        /** Handles a request and returns its response. */
         CompletionStage<A> handle(Call<Q> call);
     }
 
@@ -22,10 +25,10 @@ public final class Routes {
     private final Map<Operation<?, ?>, Operation<?, ?>> dryRuns = new HashMap<>();
     private Around around = new Around() {};
 
-    /** Has an operation done by that. */
+    /** Registers the handler of an operation. */
     public <Q, A> Routes on(Operation<Q, A> operation, Handler<Q, A> handler) {
         if (handlers.put(operation, handler) != null) {
-            throw new IllegalStateException("two do " + operation.method() + " " + operation.path());
+            throw new IllegalStateException("duplicate handler for " + operation.method() + " " + operation.path());
         }
         return this;
     }
@@ -40,13 +43,13 @@ public final class Routes {
         return dryRuns.containsKey(operation);
     }
 
-    /** All that there are. */
+    /** Returns all registered operations. */
     public Set<Operation<?, ?>> operations() {
         return handlers.keySet();
     }
 
-    /** Does one; also fails, and does not throw, when it is refused at once. */
-    @SuppressWarnings("unchecked") // Its handler was given with it.
+    /** Executes an operation. If the handler throws, the returned stage fails instead. */
+    @SuppressWarnings("unchecked") // on() stores each handler with an operation of the same types.
     public <Q, A> CompletionStage<A> ask(Operation<Q, A> asked, Call<Q> call) {
         Operation<Q, A> operation = call.is(Api.DRY_RUN) ? (Operation<Q, A>) dryRuns.getOrDefault(asked, asked) : asked;
         Handler<Q, A> handler = (Handler<Q, A>) handlers.get(operation);
@@ -59,14 +62,14 @@ public final class Routes {
         });
     }
 
-    /** Has all operations pass that. */
+    /** Sets the filter that wraps every operation. */
     public void through(Around other) {
         around = other;
     }
 
-    /** What operations pass. */
+    /** A request filter, which wraps the handler of every API operation. */
     public interface Around {
-        /** Does one by {@code work}, which does not throw. */
+        /** Executes an operation by calling {@code work}, which never throws. */
         default <Q, A> CompletionStage<A> around(
                 Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
             return work.get();

@@ -24,9 +24,11 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Has this host's chunks follow when hosts come, go or stay away, and tells the registry how far that is. */
+/**
+ * Re-replicates this host's chunks when hosts join, leave or stay down, and records its progress in the cluster state.
+ */
 final class CopyKeeper implements AutoCloseable {
-    /** Of a host that has done nothing yet. */
+    /** The entry of a host that has not replicated anything yet. */
     static final CopyEntry NONE = new CopyEntry(0, Set.of(), 0, "");
 
     private static final Logger LOG = LoggerFactory.getLogger(CopyKeeper.class);
@@ -40,22 +42,22 @@ final class CopyKeeper implements AutoCloseable {
     private final ScheduledExecutorService thread = Daemons.one("copies");
     private final Registry.Watch watch;
 
-    /** Who had this host's chunks when they were last all in place; null if that is not known. */
+    /** The hosts that held this host's chunks when they were last fully replicated; null if unknown. */
     private Holders copied;
 
-    /** What was due when {@link #single} was counted; null while all copies are in place. */
+    /** The replication target at the time when {@link #single} was counted; null while all replicas are in place. */
     private CopyEntry countedFor;
 
     private SingleChunks single;
     private boolean isCountTold;
 
-    /** @param bytesPerSecond 0 if it is to copy nothing */
+    /** @param bytesPerSecond the bandwidth limit; 0 disables re-replication */
     CopyKeeper(String host, Registry registry, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {
         this.host = host;
         this.catalog = catalog;
         this.chunks = chunks;
         this.bytesPerSecond = bytesPerSecond;
-        // A host may come and go between two looks, as while a pass runs.
+        // A host may return and fail again between two polls, for example during a replication pass.
         watch = registry.watch(HostDirectory.ALIVE, event -> {
             if (event instanceof WatchEvent.Written alive) {
                 times.lives(alive.entry().key().substring(HostDirectory.ALIVE.length()));
@@ -98,7 +100,7 @@ final class CopyKeeper implements AutoCloseable {
                 copy(new CopyPass(chunks, ring, picture.living(), bytesPerSecond), due);
             }
         } catch (IOException | RuntimeException e) {
-            LOG.info("copies of chunks have to wait: {}", Causes.text(e));
+            LOG.info("chunk replication is postponed: {}", Causes.text(e));
         }
     }
 
@@ -106,8 +108,8 @@ final class CopyKeeper implements AutoCloseable {
         try {
             return SingleChunks.count(chunks.store(), copied, others);
         } catch (IOException e) {
-            // The pass is to run all the same: it gives out what can be read, and tells of the rest.
-            LOG.warn("all chunks count as single, since the store cannot be walked: {}", e.getMessage());
+            // The pass must still run: it replicates the readable chunks and reports the others.
+            LOG.warn("cannot scan the chunk store, so all chunks are counted as having only one replica: {}", e.getMessage());
             return SingleChunks.count(chunks.store(), null, others);
         }
     }
@@ -119,7 +121,7 @@ final class CopyKeeper implements AutoCloseable {
     private void copy(CopyPass pass, CopyEntry due) {
         try {
             if (bytesPerSecond == 0) {
-                tell(due.at(0, "it was started with --copy-mibs 0"));
+                tell(due.at(0, "its node was started with --copy-mibs 0, which disables replication"));
                 return;
             }
             single.anew();
@@ -138,12 +140,12 @@ final class CopyKeeper implements AutoCloseable {
 
     private void tell(CopyEntry now) {
         SingleCount count = new SingleCount(countedFor.epoch(), countedFor.away(), single.left());
-        // While a pass runs the count goes along with each percent: not a write for each segment.
+        // During a pass, the count is written only when the percentage changes, not for every segment.
         if (catalog.now()
                 .find(Kind.COPIES, host)
                 .filter(told -> !told.equals(now) || !isCountTold)
                 .isPresent()) {
-            catalog.change("telling of copies", picture -> new Change<>(List.of(), List.of(count.put(host, now)), null))
+            catalog.change("recording replication progress", picture -> new Change<>(List.of(), List.of(count.put(host, now)), null))
                     .toCompletableFuture()
                     .join();
             isCountTold = true;

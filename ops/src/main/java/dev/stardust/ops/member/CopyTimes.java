@@ -4,52 +4,55 @@ import dev.stardust.vm.catalog.CopyEntry;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** When a host gives out copies, as a plain state machine; times are milliseconds of a clock that never goes back. */
+/**
+ * Decides when a host starts to re-replicate its chunks. It is a pure state machine; times are milliseconds of a
+ * monotonic clock.
+ */
 public final class CopyTimes {
-    /** Hosts often join one after the other. */
+    /** The delay after a membership change, because hosts often join in quick succession. */
     static final long AFTER_CHANGE_MS = 10_000;
 
-    /** A host that only restarts is back by then. */
+    /** The delay after the loss of a host, long enough for a reboot. */
     static final long AFTER_LOSS_MS = 300_000;
 
     static final long AFTER_FAILURE_MS = 60_000;
 
-    /** Hosts that have lived at some time since the last pass began. */
+    /** Hosts that have been alive at any time since the last pass started. */
     private final Set<String> lived = ConcurrentHashMap.newKeySet();
 
     private CopyEntry seen;
     private long dueMs;
 
-    /** That host lives, be it for a moment. For any thread. */
+    /** Records that a host is alive, however briefly. Thread safe. */
     public void lives(String host) {
         lived.add(host);
     }
 
     /**
-     * What still holds of what this host has said. A pass that left a host out is void once that has been back, also if it is
-     * away again: it may have been given one of the two copies of what came meanwhile.
+     * Returns the part of this host's reported progress that is still valid. A pass that skipped a host is void once
+     * that host has returned, even if it is down again: it may have received one of the two replicas of newer chunks.
      */
     public CopyEntry standing(CopyEntry told, CopyEntry due) {
         told.away().stream().filter(host -> !due.away().contains(host)).forEach(lived::add);
         return told.away().stream().anyMatch(lived::contains) ? told.at(0, told.problem()) : told;
     }
 
-    /** Whether a host that the last pass left out has been back, and is away again. */
+    /** Returns whether a host that the last pass skipped has returned and is down again. */
     boolean cameAndWent(CopyEntry told, CopyEntry due) {
         return told.away().stream()
                 .anyMatch(host -> lived.contains(host) && due.away().contains(host));
     }
 
     /**
-     * Whether to begin now.
+     * Returns whether a pass should start now.
      *
-     * @param told what this host has said last
-     * @param due what is to be done as things are
+     * @param told the progress that this host reported last
+     * @param due the replication target for the current ring and live hosts
      */
     public boolean begins(CopyEntry told, CopyEntry due, long nowMs) {
         if (!due.equals(seen)) {
             long nextMs = nowMs + (told.away().containsAll(due.away()) ? AFTER_CHANGE_MS : AFTER_LOSS_MS);
-            // One host that comes and goes must not put off the copies of another that stays away.
+            // A flapping host must not postpone re-replication for another host that stays down.
             boolean staysAway = seen != null
                     && seen.away().stream()
                             .anyMatch(host ->
@@ -64,7 +67,7 @@ public final class CopyTimes {
         return begins;
     }
 
-    /** It has ended; should that not have done it, it is tried again. */
+    /** Records that a pass has finished. If replication is still incomplete, the pass is retried after a delay. */
     public void ended(long nowMs) {
         dueMs = nowMs + AFTER_FAILURE_MS;
     }

@@ -31,12 +31,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Takes hosts out of the cluster for good. Calls block; one that broke off can be made again. */
+/**
+ * Removes hosts from the cluster permanently, for {@code node rm} and {@code node leave}. Calls block, and an
+ * interrupted call can be repeated.
+ */
 public record Departures(Member member) {
-    /** In the data folder of a host that has left. */
+    /** The marker file in the data directory of a host that has left its cluster. */
     private static final String LEFT = "left";
 
-    /** What is on one host alone. */
+    /** The VMs and volumes that are placed on one host. */
     public record Held(List<String> vms, List<String> volumes) {
         static Held on(Picture picture, String host) {
             return new Held(
@@ -49,7 +52,7 @@ public record Departures(Member member) {
                             .toList());
         }
 
-        /** But for the volumes that any host can make again. */
+        /** Leaves out replicated volumes, which any host can recreate. */
         Held withoutCopies(Picture picture) {
             return new Held(
                     vms,
@@ -63,26 +66,21 @@ public record Departures(Member member) {
             if (!vms.isEmpty() || !volumes.isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "host " + host + " has "
-                                + Stream.concat(
-                                                vms.stream().map(vm -> "VM " + vm),
-                                                volumes.stream().map(volume -> "volume " + volume))
-                                        .collect(Collectors.joining(", "))
-                                + ": " + remedy);
+                        "host " + host + " still has " + Stream.concat(vms.stream().map(vm -> "VM " + vm), volumes.stream().map(volume -> "volume " + volume)).collect(Collectors.joining(", ")) + ": " + remedy);
             }
         }
     }
 
-    /** Refuses the data folder of a host that has left. */
+    /** Rejects the data directory of a host that has left its cluster. */
     public static void requireNotLeft(Path data) {
         if (Files.exists(data.resolve(LEFT))) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the node of " + data + " has left its cluster: start one with an empty data folder");
+                    "cannot use data directory " + data + ": its node has left its cluster. Start a node with an empty data directory (--data)");
         }
     }
 
-    /** Gives up a host that does not live; tells what was lost with it. */
+    /** Removes a host that is down, and returns the VMs and volumes that were lost with it. */
     public Held remove(String name, boolean force) {
         Picture picture = current();
         for (IncompleteHost incomplete :
@@ -97,17 +95,16 @@ public record Departures(Member member) {
         picture.requireUpgraded();
         Held lost = Held.on(picture, host).withoutCopies(picture);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
-            lost.requireNone(name, "start its node again, or give them up by --force");
+            lost.requireNone(name, "restart its node, or add --force to delete them with the host");
             requireNoneAhead(picture, host);
             if (mayHaveOnlyCopies(picture, member.chunks().currentRing(), host)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "host " + name
-                                + " may have the only copies of some chunks: start the nodes that are away and wait until 'stardust cluster status' has all copies in place, or give them up by --force");
+                        "cannot remove host " + name + ": it may have the only copies of some chunks. Start the nodes that are down and wait until" + " 'stardust cluster status' shows all copies in place, or add --force to accept the data" + " loss");
             }
         }
-        // First: from then on it cannot come back.
-        done(member.catalog().change("giving up host " + name, now -> {
+        // Mark the host as removed first, so that it cannot rejoin during the next steps.
+        done(member.catalog().change("removing host " + name, now -> {
             requireAway(now, host);
             return new Change<>(
                     List.of(now.unchanged(Kind.ALIVE, host)),
@@ -130,7 +127,10 @@ public record Departures(Member member) {
         return lost;
     }
 
-    /** Their sources go on with them once the host is removed, and its workers may live without its node. */
+    /**
+     * Rejects the removal if a migrating VM may already run on the host. The migration source would resume the VM after
+     * the removal, while the host's workers may still run without their node.
+     */
     static void requireNoneAhead(Picture picture, String host) {
         picture.vms().keySet().stream()
                 .filter(vm -> picture.mayRunAhead(vm) && picture.goingTo(vm).equals(Optional.of(host)))
@@ -138,17 +138,16 @@ public record Departures(Member member) {
                 .ifPresent(vm -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "VM " + vm + " was migrating to " + picture.hostName(host)
-                                    + " and may run there: start its node again, or switch that host off and give --force");
+                            "VM " + vm + " was migrating to " + picture.hostName(host) + " and may run there: restart the node on that host, or power the host off and add --force");
                 });
     }
 
-    /** Whether chunks may be lost with a host that is away. */
+    /** Returns whether removing a host that is down may lose chunks. */
     public static boolean mayHaveOnlyCopies(Picture picture, HashRing ring, String host) {
         return picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, ring, host);
     }
 
-    /** Whether it had given all its chunks to others since the ring last changed. */
+    /** Returns whether the host replicated all its chunks to other hosts after the last ring change. */
     private static boolean hasGivenCopies(Picture picture, HashRing ring, String host) {
         return picture.find(Kind.COPIES, host)
                 .filter(told -> told.percent() == 100
@@ -162,15 +161,14 @@ public record Departures(Member member) {
             HostAddress at = picture.hosts().get(host).address();
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "host " + picture.hostName(host) + " is alive: drain it, then 'stardust node leave --node "
-                            + at.host() + ":" + at.httpPort() + "'");
+                    "cannot remove host " + picture.hostName(host) + ": it is alive. Drain it, then run 'stardust node leave --node " + at.host() + ":" + at.httpPort() + "'");
         }
     }
 
     /**
-     * This host hands over its chunks and its vote.
+     * Removes this host from the cluster, after moving its chunks and its Raft vote to other hosts.
      *
-     * @param progress hears of bytes of its store
+     * @param progress receives the number of bytes of the chunk store that have been processed
      */
     public void leave(Path data, Progress progress) throws IOException {
         String self = member.identity().hostId();
@@ -189,9 +187,7 @@ public record Departures(Member member) {
         } catch (CompletionException e) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
-                    Causes.text(e)
-                            + "; this host may still vote: keep it running and try again, or ask another for 'stardust node rm "
-                            + self + "'");
+                    Causes.text(e) + ". This host may still be a voter: keep it running and try again, or run 'stardust node rm " + self + "' on another host");
         }
         try {
             DurableFiles.replace(data.resolve(LEFT), new byte[0]);
@@ -205,15 +201,15 @@ public record Departures(Member member) {
         others.remove(self);
         long bytes = member.store().stats().storedBytes();
         try {
-            // While readers still ask this host; then once more for what came meanwhile.
+            // Copy while this host still serves reads, then once more for the chunks that arrived in the meantime.
             new CopyPass(member.chunks(), member.chunks().currentRing(), others, 0)
                     .run((done, total) -> progress.bytes((long) ((double) bytes * done / Math.max(1, total)), bytes));
             HashRing without = HashRing.of(done(new RingMembership(member.registry()).leave(self)));
             new CopyPass(member.chunks(), without, without.members(), 0).run(Progress.NONE);
             Picture now = current();
-            requireDispensable(now, self); // What was decided just before its drain has come by now.
+            requireDispensable(now, self); // VMs that were scheduled just before the drain are visible by now.
             if (now.find(Kind.DRAINS, self).isEmpty()) {
-                throw new IOException("somebody has ended its drain");
+                throw new IOException("the drain of this host was cancelled");
             }
         } catch (IOException | RuntimeException e) {
             done(member.joinRing());
@@ -221,19 +217,18 @@ public record Departures(Member member) {
                 write(List.of(Kind.DRAINS.delete(self)));
             }
             throw new ClusterException(
-                    ErrorCode.REFUSED, Causes.text(e) + "; this host stays in the cluster: try again");
+                    ErrorCode.REFUSED, Causes.text(e) + ". This host stays in the cluster: run 'stardust node leave' again");
         }
     }
 
-    /** Refuses a host that may not leave as things are. */
+    /** Throws if the host cannot leave the cluster in its current state. */
     public static void requireDispensable(Picture picture, String self) {
         String name = picture.hostName(self);
         picture.requireUpgraded();
         if (picture.hosts().size() == 1) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + name
-                            + " is the cluster's last: remove its VMs, stop its node and delete its data folder");
+                    "host " + name + " cannot leave: it is the last host of the cluster. To delete the cluster, remove its VMs," + " stop the node and delete its data directory");
         }
         picture.hosts().keySet().stream()
                 .filter(host -> !picture.living().contains(host))
@@ -241,21 +236,19 @@ public record Departures(Member member) {
                 .ifPresent(host -> {
                     throw new ClusterException(
                             ErrorCode.REFUSED,
-                            "host " + picture.hostName(host) + " "
-                                    + picture.stateOf(host).words() + ": start it or 'stardust node rm' it first");
+                            "cannot leave the cluster: host " + picture.hostName(host) + " " + picture.stateOf(host).words() + ". Start that host's node, or run 'stardust node rm " + picture.hostName(host) + "' first");
                 });
         Held.on(picture, self)
                 .requireNone(
                         name,
-                        "'stardust drain " + name
-                                + "' moves VMs that run; clone the rest to another host, and remove it");
+                        "run 'stardust drain " + name + "' to move the running VMs. Clone the remaining VMs and volumes to another host, then" + " remove the originals");
         if (picture.vms().keySet().stream()
                 .anyMatch(vm -> picture.goingTo(vm).filter(self::equals).isPresent())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "a VM is on its way to host " + name + ": drain that first");
+            throw new ClusterException(ErrorCode.CONFLICT, "host " + name + " cannot leave: a VM is migrating to it. Run 'stardust drain " + name + "' first");
         }
     }
 
-    /** What takes a host out of the registry. */
+    /** Returns the operations that delete a host from the cluster state. */
     public static List<Op> forgetting(Picture picture, String host) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
         picture.find(Kind.HOSTS, host)
@@ -274,7 +267,7 @@ public record Departures(Member member) {
     }
 
     private void write(List<Op> ops) {
-        done(member.catalog().change("taking a host out", picture -> new Change<>(List.of(), ops, null)));
+        done(member.catalog().change("removing a host", picture -> new Change<>(List.of(), ops, null)));
     }
 
     private Picture current() {

@@ -7,15 +7,18 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * What a request has done with files.
+ * Blocking file I/O that is done on behalf of an API request.
  *
- * @param <T> what comes of it
+ * @param <T> the result type
  */
 @FunctionalInterface
 public interface FileWork<T> {
     T run() throws IOException;
 
-    /** What is wrong with a file is for its user to mend; a full disk is told as everywhere. */
+    /**
+     * Runs the work. An I/O error becomes a {@code REFUSED} error, because the user must fix the file. A full disk is
+     * passed on, so that it gets the common message.
+     */
     static <T> T done(FileWork<T> work) {
         try {
             return work.run();

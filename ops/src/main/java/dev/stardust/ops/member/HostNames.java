@@ -12,9 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
-/** Sees to it that no two hosts have one name, also when they join at the same moment: see {@link Kind#HOST_NAMES}. */
+/** Keeps host names unique in the cluster, even when several hosts join at once. See {@link Kind#HOST_NAMES}. */
 public final class HostNames {
-    /** What a host may take from being let in until it is one of the cluster's. */
+    /** The time that a host may take from its admission to the end of its join. */
     private static final long RESERVED_MS = 120_000;
 
     private final Catalog catalog;
@@ -23,10 +23,10 @@ public final class HostNames {
         this.catalog = catalog;
     }
 
-    /** Keeps a name for a host that joins now; it is free again after a while unless that host {@link #take takes} it. */
+    /** Reserves a name for a joining host. The reservation expires unless the host calls {@link #take}. */
     public CompletionStage<Void> reserve(String name, String hostId) {
         String lease = leaseOf(hostId);
-        return catalog.change("keeping the name " + name, picture -> {
+        return catalog.change("reserving the host name " + name, picture -> {
             requireFree(picture, name, hostId);
             return new Change<>(
                     List.of(picture.unchanged(Kind.HOST_NAMES, name)),
@@ -37,14 +37,14 @@ public final class HostNames {
         });
     }
 
-    /** The lease that a reservation ends with. */
+    /** Returns the lease that a reservation expires with. */
     static String leaseOf(String hostId) {
         return "joining-" + hostId;
     }
 
-    /** Gives a host its name for good, in one transaction with other changes. */
+    /** Assigns a name to a host permanently, in one transaction with the operations {@code with}. */
     public CompletionStage<Void> take(String name, String hostId, List<Op> with) {
-        return catalog.change("entering host " + name, picture -> {
+        return catalog.change("registering host " + name, picture -> {
             requireFree(picture, name, hostId);
             List<Op> ops = new ArrayList<>(with);
             picture.all(Kind.HOST_NAMES).forEach((old, holder) -> {
@@ -64,7 +64,7 @@ public final class HostNames {
         if (picture.find(Kind.REMOVED, hostId).isPresent()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + name + " was removed from its cluster: start a node with an empty data folder");
+                    "host " + name + " was removed from its cluster: start a node with an empty data directory (--data)");
         }
         String holder = picture.all(Kind.HOST_NAMES).getOrDefault(name, hostId);
         if (!holder.equals(hostId) && !picture.hosts().containsKey(holder)) {
@@ -78,11 +78,11 @@ public final class HostNames {
         if (!holder.equals(hostId) || isOfAnother(picture, name, hostId)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "there is a host named " + name + " already: start the node with another --name");
+                    "a host named " + name + " already exists in the cluster: start this node with another --name");
         }
     }
 
-    /** Hosts that were there before names were kept are known by their entries alone; two of one name stay. */
+    /** Hosts that joined before names were reserved have only a host entry. Two such hosts may keep a shared name. */
     private static boolean isOfAnother(Picture picture, String name, String hostId) {
         HostEntry self = picture.hosts().get(hostId);
         return (self == null || !self.name().equals(name))

@@ -11,19 +11,20 @@ import java.util.HexFormat;
 import java.util.UUID;
 
 /**
- * Who a node is, in {@code id.json}: made once, kept for ever.
+ * The persistent identity of a node, stored in {@code id.json}: its host id and the cluster that it belongs to.
  *
  * @param hostId unique in the cluster
- * @param cluster UUID of its cluster, empty while it has none
- * @param peerId its peer in the registry, empty while it has none
- * @param generation of that registry: 0 of the first, else when it was made by a recovery
+ * @param cluster the cluster's UUID, or empty while the node is in no cluster
+ * @param peerId the node's Raft peer id, or empty while it has none
+ * @param generation the generation of the cluster state: 0 for the original, otherwise the time of the recovery
+ *     that created it
  */
 public record Identity(String hostId, String cluster, String peerId, long generation) {
     private static final String KIND = "stardust-node";
-    /** Version of the whole data folder: an older program refuses a newer folder. */
+    /** The format version of the whole data directory. An older program rejects a newer directory. */
     static final int VERSION = 1;
 
-    /** One of a cluster that was never recovered. */
+    /** Creates an identity in a cluster that was never recovered. */
     public Identity(String hostId, String cluster, String peerId) {
         this(hostId, cluster, peerId, 0);
     }
@@ -53,19 +54,19 @@ public record Identity(String hostId, String cluster, String peerId, long genera
         return new Identity(hostId, uuid, peer, generation);
     }
 
-    /** The same in another registry of its cluster. */
+    /** Returns this identity in another generation of the cluster state. */
     public Identity inGeneration(long other) {
         return new Identity(hostId, cluster, peerId, other);
     }
 
-    /** What Raft knows its registry by: peers of another generation are strangers. */
+    /** Returns the Raft group id. Each generation has its own, so peers of different generations cannot communicate. */
     public UUID group() {
         return generation == 0
                 ? UUID.fromString(cluster)
                 : UUID.nameUUIDFromBytes((cluster + "/" + generation).getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Where that is kept. */
+    /** Returns the directory that holds the Raft state of this generation. */
     public Path raftFolder(Path data) {
         return DataLayout.raft(data, generation);
     }

@@ -16,7 +16,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A node that holds a host name or a place in Raft, but has no host entry: it is joining, or its join or leave was interrupted.
+ * A node that is only partly in the cluster: it has a reserved host name or is a Raft peer, but has no host entry.
+ * Either it is joining, or its join or leave was interrupted.
  *
  * <p>Internal: not part of the supported API.
  *
@@ -25,7 +26,7 @@ import java.util.concurrent.CompletionStage;
  * @param joining whether its name is still reserved
  */
 public record IncompleteHost(String id, String name, String address, boolean joining) {
-    /** Lists them by id. */
+    /** Returns all incomplete hosts, sorted by id. */
     public static List<IncompleteHost> all(Picture picture, List<RaftSettings.Peer> peers) {
         Map<String, IncompleteHost> found = new TreeMap<>();
         peers.forEach(peer -> found.put(peer.id(), new IncompleteHost(peer.id(), peer.id(), apiOf(peer), false)));

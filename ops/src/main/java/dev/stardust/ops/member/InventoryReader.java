@@ -21,18 +21,21 @@ import java.util.concurrent.CompletionStage;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Collects what {@link Inventory} compares: files, workers and registry. */
+/**
+ * Collects the inputs from which {@link Inventory} reconciles this host's VMs when a node starts: the VM records on
+ * disk, the VMs in running workers, and the cluster state.
+ */
 final class InventoryReader {
     private static final Logger LOG = LoggerFactory.getLogger(InventoryReader.class);
     private static final Duration RETRY = Duration.ofSeconds(2);
 
     private InventoryReader() {}
 
-    /** Tries until it has it: a node without its VMs is of no use, and without a majority nothing may be ended. */
+    /** Retries until it succeeds. A node is useless without its VMs, and no VM may be stopped without a quorum. */
     static CompletionStage<List<Inventory.Step>> read(
             String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
         return once(hostId, catalog, host, workers).exceptionallyCompose(failure -> {
-            LOG.warn("cannot take stock of this host's VMs yet: {}", failure.getMessage());
+            LOG.warn("cannot reconcile this host's VMs with the cluster state yet, retrying: {}", failure.getMessage());
             return Hosts.later(RETRY, () -> read(hostId, catalog, host, workers));
         });
     }

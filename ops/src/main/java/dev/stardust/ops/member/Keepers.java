@@ -18,7 +18,10 @@ import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The parts of a node by which the cluster looks after itself. */
+/**
+ * The background maintenance services of a node: event log, fencing, host reconciler, garbage collection and voter
+ * replacement.
+ */
 public final class Keepers implements AutoCloseable {
     private final EventLog events;
     private final Fence fence;
@@ -26,7 +29,7 @@ public final class Keepers implements AutoCloseable {
     private HostCollection collection;
     private Collector collector;
 
-    /** @param fences whether workers are processes of Linux */
+    /** @param fences whether to enable fencing, which requires workers that are Linux processes */
     Keepers(String host, Path data, Catalog catalog, Workers workers, boolean fences) throws IOException {
         events = new EventLog(DataLayout.events(data), System::currentTimeMillis);
         fence = fences ? new Fence(host, catalog, workers) : null;
@@ -36,18 +39,18 @@ public final class Keepers implements AutoCloseable {
         return fence;
     }
 
-    /** Lets this host's VMs live through a time without a majority. */
+    /** Suspends fencing for the given time, so that this host's VMs survive a planned loss of quorum. */
     public CompletionStage<Void> rest(Duration time) {
         return fence == null ? CompletableFuture.completedStage(null) : fence.rest(time);
     }
 
-    /** Before the actors. */
+    /** Starts the services that the actors depend on. */
     void serve(RaftRegistry registry, ChunkNode chunks, Path data) {
         collection = new HostCollection(registry, chunks, data);
         opened.push(collection);
     }
 
-    /** Once there are actors. */
+    /** Starts the services that depend on the actors. */
     void begin(Member member) {
         if (fence != null) {
             fence.watch(() -> member.registry().voters().size());

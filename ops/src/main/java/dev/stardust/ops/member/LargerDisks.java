@@ -21,13 +21,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /**
- * Manifests of disks that are larger than their image: the same chunks, and a hole. Stored once for all such disks. Internal: not part of
- * the supported API.
+ * Creates the manifests (chunk lists) of VM disks that are larger than their image. Such a manifest has the image's
+ * chunks followed by a hole, and all disks of the same image and size share it.
+ *
+ * <p>Internal: not part of the supported API.
  */
 public final class LargerDisks implements ResolvedSpec.Sizes {
     private static final int MAX_KNOWN = 1000;
 
-    /** One of before a collection may be gone. */
+    /**
+     * A cache key. It includes the store's epoch, because garbage collection may delete a manifest of an earlier epoch.
+     */
     private record Wanted(String manifest, long sizeBytes, long epoch) {}
 
     private final Supplier<Member> node;
@@ -121,7 +125,7 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
             return made.hex();
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "a disk of " + wanted.sizeBytes() + " bytes cannot be made: " + e.getMessage(), e);
+                    "cannot create a disk of " + wanted.sizeBytes() + " bytes: " + e.getMessage(), e);
         }
     }
 }

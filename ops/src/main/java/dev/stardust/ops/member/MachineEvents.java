@@ -16,8 +16,8 @@ import dev.stardust.vm.worker.WorkersListener;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Passes on what workers tell to the actors there are at the moment: workers outlive actor systems. What comes before
- * there are any is not lost: the actors ask for the state of all machines when they start.
+ * Forwards events from worker processes to the node's current actors, because workers outlive actor systems. Events are
+ * dropped while no actors exist. That is safe: new actors query the state of all VMs.
  */
 final class MachineEvents implements WorkersListener {
     private volatile ActorRef<HostActor.Command> host;
@@ -28,7 +28,7 @@ final class MachineEvents implements WorkersListener {
     private final FirstReads firstReads;
     private volatile Runnable outbox = () -> {};
 
-    /** Tells those of what readers of disks miss. */
+    /** The arguments are notified of disk reads that find data missing or corrupt. */
     MachineEvents(SharedDisks shared, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
         this.mender = mender;
         this.shared = shared;

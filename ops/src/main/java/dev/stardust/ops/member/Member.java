@@ -98,16 +98,22 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** All of a node that is in a cluster: opened in the order in which things need each other, closed the other way. */
+/**
+ * The runtime of a node that belongs to a cluster. It starts the node's components in dependency order, gives the API
+ * access to them, and stops them in reverse order.
+ */
 public final class Member implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Member.class);
-    /** Three missed renewals of one each 3 s; elections take 2 to 3 s on busy machines. */
+    /**
+     * The lifetime of a host's lease. It allows for three missed renewals at intervals of 3 s; an election takes 2 to 3
+     * s on a busy host.
+     */
     public static final long LEASE_TTL_MS = 12_000;
 
     /** The last nodes of a cluster to stop find no majority that they could tell. */
     private static final long LEAVE_LIMIT_MS = 3_000;
 
-    /** What the leader waits beyond that, for clocks that differ in rate. */
+    /** The extra time that the leader waits before it expires a lease, to allow for clock drift. */
     public static final long LEASE_MARGIN_MS = 500;
 
     /** So long a guest must have waited for nothing of its disk before the rest of it comes. */
@@ -170,14 +176,18 @@ public final class Member implements AutoCloseable {
         });
     }
 
-    /** Starts all parts around a registry that runs; blocks until the host is alive in the cluster. */
+    /** Starts a node without TLS on a running Raft store. Blocks until the cluster sees the host as alive. */
     public static Member start(
             Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain)
             throws IOException, InterruptedException {
         return start(settings, identity, registry, launcher, workerMain, null);
     }
 
-    /** The same, all of whose planes are encrypted; none for null. */
+    /**
+     * Starts a node on a running Raft store. Blocks until the cluster sees the host as alive.
+     *
+     * @param credentials used to encrypt all traffic between nodes; null for plain text
+     */
     public static Member start(
             Settings settings,
             Identity identity,
@@ -283,7 +293,7 @@ public final class Member implements AutoCloseable {
                 settings.accelerator());
     }
 
-    /** Takes what an import has in between. */
+    /** Returns the directory for temporary files, such as those of an import. */
     public static Path temporary(Settings settings) {
         return DataLayout.temporary(settings.data());
     }
@@ -396,17 +406,17 @@ public final class Member implements AutoCloseable {
         return credentials != null;
     }
 
-    /** That which its parts were started at. */
+    /** Returns the TLS stage at which this runtime was started. */
     public TlsStage tlsStage() {
         return Credentials.stageOf(credentials);
     }
 
-    /** Whether no majority has renewed its lease in time. */
+    /** Returns whether this host's lease has run out because no quorum confirmed a renewal. */
     public boolean isCutOff() {
         return Fence.nowNs() - leaseUntilNs > 0;
     }
 
-    /** The same, or that none can be reached while the lease still lasts; blocks for a moment. */
+    /** Returns whether the lease has run out or a quorum is unreachable right now. Blocks briefly. */
     public boolean lacksMajority() {
         return isCutOff() || !registry.reachesMajority();
     }
@@ -415,7 +425,7 @@ public final class Member implements AutoCloseable {
         return lease;
     }
 
-    /** Completes when this host has left its cluster for good. */
+    /** Completes when this host has left its cluster permanently. */
     public CompletableFuture<Void> left() {
         return left;
     }
@@ -459,17 +469,17 @@ public final class Member implements AutoCloseable {
         }
     }
 
-    /** Where this host is reached. */
+    /** Returns the address and ports of this node. */
     public HostAddress address() {
         return HostAddress.ofPortBase(settings.bind(), settings.portBase());
     }
 
-    /** What it and its VMs take of the host's memory. */
+    /** Returns the host memory that this node and its VMs use. */
     public CompletionStage<HostMemory> memory() {
         return workers.memory();
     }
 
-    /** What runs guests here. */
+    /** Returns the hypervisors that are available on this host. */
     public Hypervisors hypervisors() {
         return hypervisors;
     }
@@ -502,7 +512,7 @@ public final class Member implements AutoCloseable {
         return blocking;
     }
 
-    /** Does it where it may block. */
+    /** Runs blocking file I/O on the node's I/O threads. */
     public <T> CompletableFuture<T> withFiles(FileWork<T> work) {
         return CompletableFuture.supplyAsync(() -> FileWork.done(work), blocking);
     }
@@ -511,38 +521,38 @@ public final class Member implements AutoCloseable {
         return node.system();
     }
 
-    /** What the registry says. */
+    /** Returns the typed view of the cluster state. */
     public Catalog catalog() {
         return catalog;
     }
 
-    /** The actors of all hosts. */
+    /** Returns the client for the actors of all hosts. */
     public Hosts hosts() {
         return hosts;
     }
 
-    /** What hosts are told and asked about their VMs. */
+    /** Returns the client for VM requests to any host. */
     public HostDesk hostDesk() {
         return new HostDesk(hosts);
     }
 
-    /** Who makes and removes snapshots. */
+    /** Returns the service that creates and removes snapshots. */
     public SnapshotDesk snapshots() {
         return new SnapshotDesk(catalog, hostDesk());
     }
 
-    /** Whom to tell what is wanted of the cluster. */
+    /** Returns the client of the scheduler on the leader. */
     public Leader leader() {
         return new Leader(() -> catalog.isLeaderOlder() ? Optional.of(identity.hostId()) : registry.leader(), hosts);
     }
 
-    /** Asks the host where a VM is; fails if there is no such VM, or its host cannot be asked. */
+    /** Sends a request to the host of a VM. Fails if the VM does not exist or its host is unreachable. */
     public <R> CompletionStage<R> askHostOf(
             String vm, Duration timeout, String what, Function<ActorRef<R>, HostActor.Command> message) {
         return catalog.shown().thenCompose(picture -> hostDesk().ask(picture.requireAlive(vm), timeout, what, message));
     }
 
-    /** Why a host's lease ended, as far as this node saw it happen. */
+    /** Returns why a host's lease ended, if this node saw it end. */
     public Optional<String> whyLost(String hostId) {
         return Optional.ofNullable(lostLeases.get(LeaseKeeper.leaseOf(hostId)));
     }

@@ -10,9 +10,12 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** By what guests of a node are behind NAT. */
+/**
+ * The values of {@code --nat}, which selects how guests reach the network: through a bridge with nftables rules, or
+ * through passt in user space.
+ */
 enum Nat {
-    /** A bridge and nftables rules if the node may make them and there are taps, else passt. */
+    /** A bridge if the node has CAP_NET_ADMIN and the host has tap devices, otherwise passt. */
     AUTO,
     BRIDGE,
     PASST;
@@ -34,7 +37,7 @@ enum Nat {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** Whether it is passt in this process. */
+    /** Returns whether this process must use passt. */
     boolean isPasst() throws IOException {
         return !HostSystem.IS_LINUX
                 || isPasst(Files.readString(Path.of("/proc/self/status")), Files.exists(Path.of("/dev/net/tun")));
@@ -44,7 +47,7 @@ enum Nat {
         return this == PASST || (this == AUTO && !(taps && mayMakeNetworks(status)));
     }
 
-    /** Reads capabilities(7) of a process from its status in proc(5). */
+    /** Returns whether a process has CAP_NET_ADMIN, given the text of its {@code /proc/PID/status}. */
     static boolean mayMakeNetworks(String status) {
         return status.lines()
                 .filter(line -> line.startsWith("CapEff:"))

@@ -15,11 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The top of a node's actors. It is made anew whenever the actor system is, and then takes the machines up again that
- * run in the workers.
+ * The root actor of a node. It is recreated with every new actor system, spawns the other actors, and reattaches to the
+ * VMs that are still running in worker processes.
  */
 final class NodeGuardian {
-    /** It has nothing to be told. */
+    /** The root actor receives no messages. */
     enum Command {}
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeGuardian.class);
@@ -39,7 +39,7 @@ final class NodeGuardian {
      */
     void awaitInventory() throws InterruptedException {
         if (!inventoryRead.await(INVENTORY_LIMIT_S, TimeUnit.SECONDS)) {
-            LOG.warn("this host has not read its inventory yet, and starts no VM until it has");
+            LOG.warn("this host has not yet reconciled its VMs with the cluster state, and starts no VM until it has");
         }
     }
 

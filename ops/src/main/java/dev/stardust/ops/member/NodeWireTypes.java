@@ -23,7 +23,10 @@ import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
 
-/** Every message that crosses from node to node, by its stable id. An id is never given to something else. */
+/**
+ * Registers every actor message that is sent between nodes under a stable id. An id must never be reused for another
+ * message.
+ */
 final class NodeWireTypes {
     private NodeWireTypes() {}
 

@@ -12,13 +12,13 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 
-/** {@code node.yaml}: the settings of a node that are neither flags nor environment. */
+/** Reads {@code node.yaml}, the node's configuration file. Flags and environment variables override its values. */
 final class NodeYaml {
     private static final Set<String> FIELDS = Settings.fields();
 
     private NodeYaml() {}
 
-    /** Field to value; empty when there is no such file. */
+    /** Returns the values by field name, or an empty map if the file does not exist. */
     static Map<String, String> read(Path file) throws IOException {
         Map<String, String> values = new HashMap<>();
         if (!Files.exists(file)) {
@@ -29,14 +29,13 @@ final class NodeYaml {
             root = new YAMLMapper().readTree(file.toFile());
         } catch (JsonProcessingException e) {
             throw new ClusterException(
-                    ErrorCode.USAGE, file + ":" + e.getLocation().getLineNr() + ": no YAML: " + e.getOriginalMessage());
+                    ErrorCode.USAGE, file + ":" + e.getLocation().getLineNr() + ": invalid YAML: " + e.getOriginalMessage());
         }
         for (Map.Entry<String, JsonNode> field : root.properties()) {
             if (!FIELDS.contains(field.getKey()) || !field.getValue().isValueNode()) {
                 throw new ClusterException(
                         ErrorCode.USAGE,
-                        file + ": unknown field '" + field.getKey() + "'; known are "
-                                + FIELDS.stream().sorted().toList());
+                        file + ": unknown field '" + field.getKey() + "'. The valid fields, each with a single value, are " + FIELDS.stream().sorted().toList());
             }
             values.put(field.getKey(), field.getValue().asText());
         }

@@ -12,12 +12,15 @@ import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.SupervisorStrategy;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** Actors of this node that know the words of older ones: one for each host whose own would not understand today's. */
+/**
+ * Translates actor messages for nodes that run an older protocol version. It keeps one local proxy actor for each such
+ * host.
+ */
 final class OlderNodes implements Hosts.Interpreter {
     private final Map<String, ActorRef<?>> interpreters = new HashMap<>();
     private ActorSystem<?> system;
 
-    /** Interpreters end with their actor system. */
+    /** The proxy actors stop with their actor system, so a new system starts with none. */
     @Override
     public synchronized <M> ActorRef<M> to(ActorSystem<?> now, String name, ActorRef<M> there) {
         if (system != now) {

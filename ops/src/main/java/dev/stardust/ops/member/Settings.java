@@ -21,29 +21,29 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * How a node runs: flags over environment ({@code STARDUST_PORT_BASE} for {@code --port-base}) over {@code node.yaml}
- * in the data folder.
+ * The configuration of a node. Flags override environment variables ({@code STARDUST_PORT_BASE} for {@code
+ * --port-base}), which override {@code node.yaml} in the data directory.
  *
- * @param data data folder
+ * @param data the data directory
  * @param name the host's name
- * @param bind address to listen on
- * @param portBase first of four ports
- * @param memoryMib memory for VMs
- * @param tokenFile file with the API token
- * @param confine whether workers may do only what they need
- * @param nat by what guests are behind NAT
- * @param downtimeLimitMs how long a guest may stand still when it moves away
- * @param sharedMemoryMib how much memory disks that several VMs read may take, 0 for none
- * @param hypervisor what may run guests: all that there is, or one alone
- * @param accelerator what QEMU runs guests' code on, or null for what is best here
- * @param registries where images come from
- * @param zstdLevel how much chunks are compressed, from 1 (fast) to 19 (small)
- * @param mtu the largest IP packets that other nodes can be sent
- * @param fastBoot whether VMs go on from where others like them booted to
- * @param trustedOnly whether VMs start only from files that somebody signed whom this node trusts
- * @param lazyFromBytes from what size on VMs start before their saved memory or their file is all here
- * @param copyMibs how fast it gives copies of chunks to hosts that lack them, 0 for not at all
- * @param insecure whether other machines may speak to it in plain text
+ * @param bind the address to listen on
+ * @param portBase the first of four consecutive ports
+ * @param memoryMib the memory available to VMs
+ * @param tokenFile the file with the API token
+ * @param confine whether workers run in a sandbox
+ * @param nat how NAT is implemented for guests
+ * @param downtimeLimitMs how long a guest may be paused when it migrates away
+ * @param sharedMemoryMib the memory limit for caching disks that several VMs read; 0 disables the cache
+ * @param hypervisor the hypervisor that may run guests, or {@code AUTO} for all that are available
+ * @param accelerator QEMU's accelerator, or null for the best available one
+ * @param registries the default image registry and its mirrors
+ * @param zstdLevel the compression level of chunks, from 1 (fast) to 19 (small)
+ * @param mtu the largest IP packet that can be sent to other nodes
+ * @param fastBoot whether VMs may resume from a cached boot
+ * @param trustedOnly whether to reject bundles that are not signed by a trusted key
+ * @param lazyFromBytes the size from which saved memory and bundles are loaded lazily
+ * @param copyMibs the bandwidth limit for re-replicating chunks, in MiB/s; 0 disables re-replication
+ * @param insecure whether other hosts may connect without TLS
  */
 public record Settings(
         Path data,
@@ -94,7 +94,7 @@ public record Settings(
 
     public Settings {
         if (!name.matches("[a-z0-9-]{1,40}")) {
-            throw usage("--name must be 1 to 40 of a-z, 0-9 and -, not '" + name + "'");
+            throw usage("--name must be 1 to 40 characters from a-z, 0-9 and -, not '" + name + "'");
         }
         if (portBase < 1 || portBase > MAX_PORT_BASE) {
             throw usage("--port-base must be from 1 to " + MAX_PORT_BASE + ", not " + portBase);
@@ -110,11 +110,11 @@ public record Settings(
             throw usage("--mtu must be from " + DatagramSize.MIN_MTU + " to " + DatagramSize.MAX_MTU + ", not " + mtu);
         }
         if (hypervisor == Hypervisor.QEMU && accelerator == Accelerator.KVM) {
-            throw usage("--hypervisor qemu keeps off /dev/kvm, --accel kvm runs QEMU on it: leave out one of them");
+            throw usage("--hypervisor qemu disables /dev/kvm, but --accel kvm needs it: leave out one of them");
         }
     }
 
-    /** Reads the settings; refuses what cannot be with {@link ClusterException}. */
+    /** Reads the settings. Throws a {@link ClusterException} for an invalid value. */
     public static Settings parse(String[] args, Map<String, String> environment) throws IOException {
         Map<String, String> flags = flags(args);
         Path data = Path.of(value(flags, environment, Map.of(), "--data", "/var/lib/stardust"))
@@ -178,7 +178,7 @@ public record Settings(
                 insecure);
     }
 
-    /** What {@code node.yaml} may set: all but where it lies. */
+    /** Returns the fields that {@code node.yaml} may set: every flag except {@code --data}. */
     static Set<String> fields() {
         return FLAGS.stream()
                 .filter(flag -> !flag.equals("--data"))
@@ -228,8 +228,7 @@ public record Settings(
         Map<String, String> flags = new HashMap<>();
         for (int i = 0; i < args.length; i++) {
             if (!FLAGS.contains(args[i])) {
-                throw usage("unknown flag " + args[i] + "; known are "
-                        + FLAGS.stream().sorted().toList());
+                throw usage("unknown flag " + args[i] + ". The valid flags are " + FLAGS.stream().sorted().toList());
             }
             if (args[i].equals("--insecure")) {
                 flags.put(args[i], "true");
@@ -267,8 +266,7 @@ public record Settings(
         if (!insecure && address(bind).isAnyLocalAddress()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "--bind " + bind
-                            + " is no address that a certificate can name: give one of this machine's, or add --insecure if that network is yours alone");
+                    "--bind " + bind + " is a wildcard address, which a TLS certificate cannot name. Use one of this host's" + " addresses, or add --insecure if you trust everyone on the network");
         }
     }
 
@@ -276,11 +274,14 @@ public record Settings(
         try {
             return InetAddress.getByName(bind);
         } catch (UnknownHostException e) {
-            throw usage("--bind " + bind + " is no address of this machine");
+            throw usage("cannot resolve --bind " + bind + ": use an IP address or name of this host");
         }
     }
 
-    /** Whether it may be in a cluster only with TLS: without, anybody who reaches its ports is in. */
+    /**
+     * Returns whether the node may only be in a cluster that uses TLS. Without TLS, anyone who can reach its ports has
+     * full access.
+     */
     public boolean needsTls() {
         return !insecure && !address(bind).isLoopbackAddress();
     }

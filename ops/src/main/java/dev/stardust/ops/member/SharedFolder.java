@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's folder in memory: {@code /dev/shm/stardust-HASH}, with the file {@code owner} that names the node's data folder,
- * in which the link {@code shared} leads to it.
+ * A node's directory in shared memory, {@code /dev/shm/stardust-HASH}, which caches disks that several VMs read. Its
+ * file {@code owner} names the node's data directory, and the link {@code shared} in the data directory points back to
+ * it.
  */
 public final class SharedFolder implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SharedFolder.class);
@@ -31,16 +32,17 @@ public final class SharedFolder implements AutoCloseable {
     }
 
     /**
-     * Makes an empty one, and removes those whose owners are gone. One that is there is emptied: workers of the same data
-     * folder may read in it, but in no other that is made later.
+     * Creates an empty directory, and removes those whose data directories no longer link to them. An existing
+     * directory is emptied, not recreated: running workers may read in it, but not in a directory that is created
+     * later.
      *
-     * @param memory a file system in memory
+     * @param memory an in-memory filesystem
      */
     static SharedFolder make(Path data, Path memory) throws IOException {
         removeForsaken(memory);
         Path link = DataLayout.sharedMemory(data);
         Path folder = memory.resolve(PREFIX + hash(data));
-        // In this order: one without an owner is being made, one whose owner has no link to it is forsaken.
+        // The order matters: a directory without an owner file is being created, and one without a link is orphaned.
         Files.deleteIfExists(link);
         Files.createSymbolicLink(link, folder);
         if (Files.exists(folder.resolve(OWNER))) {
@@ -63,7 +65,7 @@ public final class SharedFolder implements AutoCloseable {
         }
     }
 
-    /** Removes that of a node that was killed, if it left one. */
+    /** Removes the directory that a killed node left behind, if there is one. */
     public static void removeLeft(Path data) throws IOException {
         Path link = DataLayout.sharedMemory(data);
         if (!Files.isSymbolicLink(link)) {
@@ -95,13 +97,15 @@ public final class SharedFolder implements AutoCloseable {
                         FileTree.delete(folder);
                     }
                 } catch (IOException e) {
-                    LOG.debug("{} is left alone: {}", folder, e.toString());
+                    LOG.debug("skipping the cleanup of {}: {}", folder, e.toString());
                 }
             }
         }
     }
 
-    /** Removes it, or only what is in it while workers live on; what is mapped stays until its readers end. */
+    /**
+     * Removes the directory, or only its contents while workers still run. Mapped files stay until their readers exit.
+     */
     @Override
     public void close() throws IOException {
         Path workers = link.resolveSibling("workers");

@@ -10,11 +10,12 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * How many chunks a host alone has, as the field {@code single} of its {@link CopyEntry}. It tells of the ring as it is now, while the
- * entry may still tell of the last pass: the next begins minutes after a loss.
+ * The number of chunks whose only live replica is on one host, stored as the field {@code single} of that host's {@link
+ * CopyEntry}. The count refers to the current hash ring. The rest of the entry may still describe the previous
+ * replication pass, because the next pass starts minutes after a host is lost.
  *
- * @param epoch of the ring that this is about
- * @param away its members that did not live then
+ * @param epoch the epoch of the ring that the count refers to
+ * @param away the ring members that were down at the time
  */
 public record SingleCount(long epoch, Set<String> away, long chunks) {
     private record Field(SingleCount single) {}
@@ -23,7 +24,7 @@ public record SingleCount(long epoch, Set<String> away, long chunks) {
         away = Set.copyOf(away);
     }
 
-    /** What a host has told, if it is about things as they are. */
+    /** Returns the count that a host reported, if it refers to the current ring and live hosts. */
     public static OptionalLong toldBy(String host, RegistryState state, CopyEntry due) {
         return state.get(Kind.COPIES.key(host)).stream()
                 .map(entry -> Json.read(entry.value(), Field.class).single())
@@ -32,7 +33,7 @@ public record SingleCount(long epoch, Set<String> away, long chunks) {
                 .findAny();
     }
 
-    /** Writes a host's entry with this in it. */
+    /** Returns the operation that writes a host's entry together with this count. */
     Op put(String host, CopyEntry entry) {
         ObjectNode value = (ObjectNode) Json.tree(entry);
         value.set("single", Json.tree(this));

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 
-/** When a host's disk counts as full, and what the registry is told of that: a plain state machine. */
+/**
+ * Decides when a host's disk counts as full, and builds the transaction that records this in the cluster state. It is a
+ * pure state machine.
+ */
 final class SpaceCore {
     private final String host;
     private boolean full;
@@ -25,13 +28,15 @@ final class SpaceCore {
     }
 
     /**
-     * What is to be committed, if anything.
+     * Returns the transaction to commit, if one is needed.
      *
-     * @param known the registry as this node has it. Its log may take nothing more: then the same is said again and again
+     * @param known this node's copy of the cluster state. On a full disk its Raft log may stop growing, and the
+     *     same transaction is then returned repeatedly
      */
     Optional<Txn> look(long freeBytes, long diskBytes, RegistryState known) {
         boolean was = full;
-        // Full from where guests have to wait, until there is twice that: they would use up a little at once.
+        // Hysteresis: the disk stays full until twice the reserve is free, since blocked guests would use a small gain
+        // at once.
         full = freeBytes < (was ? 2 : 1) * Headroom.of(diskBytes);
         String key = Kind.FULL.key(host);
         if (full == was && full == known.get(key).isPresent()) {

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 
-/** Tells the registry while this host's disk is full, so that nothing more is put there: the thread around {@link SpaceCore}. */
+/**
+ * Monitors free space on this host's disk and marks the host as full in the cluster state, so that no new data is
+ * placed on it. {@link SpaceCore} makes the decision.
+ */
 final class SpaceKeeper implements AutoCloseable {
     private static final long LOOK_MS = 1_000;
 
@@ -19,20 +22,20 @@ final class SpaceKeeper implements AutoCloseable {
     private final SpaceCore core;
     private final ScheduledExecutorService thread = Daemons.one("space");
 
-    /** Looks at the disk of that folder from now on. */
+    /** Starts monitoring the filesystem of the data directory. */
     SpaceKeeper(String host, Registry registry, EventLog events, Path data) {
         this.registry = registry;
         this.events = events;
         folder = data.toFile();
         core = new SpaceCore(host);
-        Daemons.every(thread, LOOK_MS, "telling of the disk's space", this::look);
+        Daemons.every(thread, LOOK_MS, "reporting free disk space", this::look);
     }
 
     private void look() {
         boolean was = core.isFull();
         Optional<Txn> say = core.look(folder.getUsableSpace(), folder.getTotalSpace(), registry.now());
         if (core.isFull() != was) {
-            events.add("cluster", "", was ? "this host's disk has room again" : "this host's disk is full");
+            events.add("cluster", "", was ? "this host's disk has free space again" : "this host's disk is full");
         }
         say.ifPresent(txn -> registry.commit(txn).toCompletableFuture().join());
     }

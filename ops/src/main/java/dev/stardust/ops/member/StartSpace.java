@@ -8,26 +8,28 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * The space that a node needs to start. Aeron's files are mapped: written on a full disk they are a fault of memory, not an error
- * that could be told.
+ * Checks that the disk has enough free space for a node to start. The files of Aeron, the UDP transport, are
+ * memory-mapped, so a write on a full disk causes a memory fault instead of an error that could be reported.
  */
 public final class StartSpace {
-    /** Aeron's counters and buffers, and the registry's log. Less than guests leave of a disk. */
+    /**
+     * Enough for Aeron's counters and buffers and for the Raft log. It is less than the reserve that guests cannot use.
+     */
     private static final long NEEDED_MIB = 52;
 
     private static final int MIB_SHIFT = 20;
 
     private StartSpace() {}
 
-    /** Where Aeron's driver has its files. */
+    /** Returns the directory of the Aeron driver. */
     static Path aeron(Path data) {
         return DataLayout.aeron(data);
     }
 
     /**
-     * Frees what the last process of this data folder left, and looks whether there is enough.
+     * Deletes the Aeron files of the previous process, then checks the free space.
      *
-     * @throws ClusterException if there is not, which says what to do
+     * @throws ClusterException if too little space is free
      */
     public static void require(Path data) throws IOException {
         FileTree.delete(aeron(data));
@@ -35,8 +37,7 @@ public final class StartSpace {
         if (leftMib < NEEDED_MIB) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the disk that holds " + data + " is full: a node takes " + NEEDED_MIB + " MiB to start, " + leftMib
-                            + " MiB are left; free some space there. VMs that run do so meanwhile");
+                    "cannot start the node: the disk that holds " + data + " is full (" + leftMib + " MiB free, " + NEEDED_MIB + " MiB needed). Free some space there. Running VMs keep running");
         }
     }
 }

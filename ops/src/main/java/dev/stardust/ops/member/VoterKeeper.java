@@ -14,8 +14,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * On the leader: gives the vote of a host that stays dead to one that lives. One that was stopped on purpose keeps it. Also removes the
- * Raft peers that interrupted joins and leaves have left behind.
+ * Maintains the Raft membership, on the leader. It replaces a voter that stays dead with a live host; a host that was
+ * stopped on purpose keeps its vote. It also removes Raft peers left behind by interrupted joins and leaves.
  */
 final class VoterKeeper implements AutoCloseable {
     private static final long LOOK_MS = 2_000;
@@ -31,7 +31,7 @@ final class VoterKeeper implements AutoCloseable {
         this.registry = registry;
         this.catalog = catalog;
         this.events = events;
-        Daemons.every(thread, LOOK_MS, "looking after the voters", this::look);
+        Daemons.every(thread, LOOK_MS, "checking the voters", this::look);
     }
 
     private void look() {
@@ -71,7 +71,7 @@ final class VoterKeeper implements AutoCloseable {
                     && registry.leaderTerm().isPresent()
                     && !heirs.isEmpty()
                     && registry.replaceVoter(host, heirs).toCompletableFuture().join()) {
-                events.add("host", picture.hostName(host), "it stays dead: another host votes in its place");
+                events.add("host", picture.hostName(host), "still dead: another host has replaced it as a voter");
             }
         }
     }

@@ -1,2 +1,5 @@
-/** A node's settings, and the parts that it has as a member of a cluster. */
+/**
+ * The runtime of a node that belongs to a cluster: its settings, the start-up of its components, and background tasks
+ * such as chunk replication and voter replacement.
+ */
 package dev.stardust.ops.member;

@@ -12,7 +12,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** One node process for each data folder. The kernel takes the lock off when the process ends, however it ends. */
+/**
+ * A file lock that allows only one node process per data directory. The kernel releases the lock when the process
+ * exits, even after a crash.
+ */
 final class DataLock implements AutoCloseable {
     private final FileChannel channel;
 
@@ -20,7 +23,7 @@ final class DataLock implements AutoCloseable {
         this.channel = channel;
     }
 
-    /** Makes the folder if need be and locks it. */
+    /** Creates the data directory if necessary, and locks it. */
     static DataLock take(Path data) throws IOException {
         FileChannel channel;
         try {
@@ -29,8 +32,7 @@ final class DataLock implements AutoCloseable {
         } catch (AccessDeniedException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "may not write to the data folder " + data + ": name another with --data, or: sudo chown "
-                            + System.getProperty("user.name") + " " + data);
+                    "no permission to write to the data directory " + data + ": choose another with --data, or run 'sudo chown " + System.getProperty("user.name") + " " + data + "'");
         }
         FileLock lock;
         try {
@@ -42,8 +44,7 @@ final class DataLock implements AutoCloseable {
             channel.close();
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "another node uses the data folder " + data
-                            + ": end it ('stardust node inspect' tells its pid), or name another folder with --data");
+                    "another node is using the data directory " + data + ": stop it ('stardust node inspect' shows its pid), or choose another directory with --data");
         }
         return new DataLock(channel);
     }

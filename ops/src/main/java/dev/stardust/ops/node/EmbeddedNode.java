@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A whole node within another program, for tests and the lab: all that a node is but its HTTP, with workers in this
- * process. Its VMs end with it.
+ * A complete Stardust node that runs inside another Java program, such as a test. It has no HTTP server, and its
+ * workers run in the same process, so its VMs stop when it is closed.
  */
 public final class EmbeddedNode implements AutoCloseable {
     private final DataLock lock;
@@ -31,9 +31,9 @@ public final class EmbeddedNode implements AutoCloseable {
     }
 
     /**
-     * Starts a node that is in no cluster yet.
+     * Starts a node that is not in a cluster yet.
      *
-     * @param flags as {@code stardust node start} takes them
+     * @param flags the flags of {@code stardust node start}
      */
     public static EmbeddedNode start(String... flags) throws IOException {
         SelfTest.run();
@@ -46,9 +46,9 @@ public final class EmbeddedNode implements AutoCloseable {
     }
 
     /**
-     * Asks it for what it does.
+     * Executes an API operation on this node.
      *
-     * @param words what fills the braces of the operation's path: name, value, name, value
+     * @param words the path and query parameters, as alternating names and values
      */
     public <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Q body, String... words) {
         return service.routes().ask(operation, Call.of(body, OperationsAdapter.parameters(words)));
@@ -64,7 +64,7 @@ public final class EmbeddedNode implements AutoCloseable {
         return new OperationsAdapter(service.routes());
     }
 
-    /** What the registry of its cluster says. */
+    /** Returns the typed view of the cluster state. */
     public Catalog catalog() {
         return service.member().catalog();
     }
@@ -73,12 +73,12 @@ public final class EmbeddedNode implements AutoCloseable {
         return service;
     }
 
-    /** Takes its place in the cluster again, if it has one. */
+    /** Rejoins the node's cluster, if it belongs to one. */
     void startIfMember() throws IOException, InterruptedException {
         service.startIfMember();
     }
 
-    /** Joins the cluster of another. */
+    /** Joins the cluster of another embedded node. */
     public CompletionStage<Nodes.Made> join(EmbeddedNode member) {
         return service.join(Sponsor.of(member.service));
     }

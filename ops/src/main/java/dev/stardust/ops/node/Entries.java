@@ -32,17 +32,20 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
-/** What a registry has that lives by no lease: all that a backup keeps. */
+/**
+ * The persistent key-value entries of the cluster state, that is, all entries without a lease. Backups contain these
+ * entries, and a recovery merges them into a new cluster state.
+ */
 record Entries(Map<String, String> values, long revision) {
-    /** Far more than a node's heap holds as a registry. */
+    /** The limit for an unpacked backup. It is far more cluster state than fits in a node's heap. */
     private static final int MOST_BYTES = 128 << 20;
 
-    /** Of one transaction, well within its limits. */
+    /** The size of one transaction, well within its limits. */
     private static final int PART_CHARS = 200_000;
 
     private static final int PART_OPS = 1_000;
 
-    /** How long VMs of dead hosts wait for a host that was to join, and does not. */
+    /** How long failover waits for a host that was expected to join the recovered cluster. */
     private static final long GATHER_MS = 30_000;
 
     static Entries of(RegistryState state) {
@@ -75,7 +78,10 @@ record Entries(Map<String, String> values, long revision) {
                 cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
     }
 
-    /** These, with the hosts, deployments, VMs and volumes of a newer one, and with its copies and migrations alone, and no drain: old ones would undo what has happened since. */
+    /**
+     * Adds the hosts, deployments, VMs and volumes of a newer state. Replica and migration entries come only from the
+     * newer state, and drains are dropped, because old ones would undo later changes.
+     */
     Entries withVmsOf(Entries newer) {
         List<Kind<?>> living = List.of(
                 Kind.HOSTS,
@@ -90,15 +96,15 @@ record Entries(Map<String, String> values, long revision) {
                 .with(newer, living);
     }
 
-    /** These, with what a later one says of the drains, labels and removals of hosts, and of the files of its deployments. */
+    /** Adds the drains, labels, host removals and deployment revisions of a later state. */
     Entries withUpkeepOf(Entries later) {
-        // A deployment that was made anew has begun its numbers anew, and a host may have lost all its labels.
+        // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
         return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
                         || later.has(Kind.HOSTS, Kind.LABELS, key))
                 .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.LABELS, Kind.REMOVED));
     }
 
-    /** Whether a key is of a part, and these have the owner of that name. */
+    /** Returns whether the key is of the kind {@code part}, and an {@code owner} entry of the same name exists. */
     private boolean has(Kind<?> owner, Kind<?> part, String key) {
         return key.startsWith(part.key(""))
                 && values.containsKey(owner.key(key.substring(part.key("").length())));
@@ -120,7 +126,7 @@ record Entries(Map<String, String> values, long revision) {
         return new Entries(all, revision);
     }
 
-    /** These, where the VMs that a later one lacks do not start by their rules: they were removed. */
+    /** Clears the restart and failover rules of VMs that a later state lacks, because those VMs were removed. */
     Entries withoutRulesOfRemoved(Entries later) {
         Map<String, String> removed = new TreeMap<>(values);
         removed.keySet().removeAll(later.values.keySet());
@@ -133,11 +139,11 @@ record Entries(Map<String, String> values, long revision) {
     }
 
     /**
-     * These, where a host whose name another has taken since is called by its id.
+     * Renames a host to its id if another host has taken its name since.
      *
-     * @param living ids of the hosts that answer, which keep their names
-     * @param latest the registry whose hosts keep theirs otherwise
-     * @param own the name of this host, of which no registry may know
+     * @param living ids of the reachable hosts, which keep their names
+     * @param latest the state whose hosts also keep their names
+     * @param own the name of this host, which may be in neither state
      */
     Entries withNamesFor(Set<String> living, Entries latest, String own) {
         Picture picture = picture();
@@ -175,10 +181,10 @@ record Entries(Map<String, String> values, long revision) {
     }
 
     /**
-     * The transactions that a new registry begins with.
+     * Returns the transactions that initialize a new cluster state.
      *
-     * @param hosts those that will be in it; they are not dead, though they have no lease yet
-     * @param old whether it is of a backup, which cannot tell where a VM has ended
+     * @param hosts the hosts that will join; they do not count as dead although they have no lease yet
+     * @param old whether the entries come from a backup, which cannot know where a VM last ran
      */
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
         List<Kind<?>> outdated =
@@ -208,7 +214,7 @@ record Entries(Map<String, String> values, long revision) {
         return parts;
     }
 
-    /** What comes of a registry with these hosts alone. */
+    /** Summarizes the result of a recovery with only these hosts. */
     Clusters.Recovery outcome(String from, Set<String> hosts) {
         Picture picture = picture();
         return new Clusters.Recovery(

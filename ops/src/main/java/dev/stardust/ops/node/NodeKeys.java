@@ -25,12 +25,12 @@ import javax.net.ssl.SSLContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node's secrets: the API token, and the authority once its cluster speaks TLS. */
+/** Stores a node's secrets: the API token and, once the cluster uses TLS, the cluster's certificate authority (CA). */
 final class NodeKeys implements Door {
     private static final Logger LOG = LoggerFactory.getLogger(NodeKeys.class);
     private static final String KEY_FILE = "authority.key";
 
-    /** Beside the key while the node takes plain text too. */
+    /** Exists next to the key while the node still accepts plain text. */
     private static final String STAGE_FILE = "tls-stage";
 
     private final Settings settings;
@@ -43,14 +43,14 @@ final class NodeKeys implements Door {
         Path file = settings.data().resolve(KEY_FILE);
         if (Files.exists(file)) {
             if (OwnerOnly.isExposed(file)) {
-                throw new ClusterException(ErrorCode.REFUSED, "others may read the cluster's key: chmod 600 " + file);
+                throw new ClusterException(ErrorCode.REFUSED, "the cluster's private key is readable by other users: run 'chmod 600 " + file + "'");
             }
             TlsStage stage = storedStage();
             try {
                 use(Authority.parse(Files.readString(file)), stage);
             } catch (IOException e) {
                 throw new ClusterException(
-                        ErrorCode.REFUSED, file + ": " + e.getMessage() + "; copy it from another node");
+                        ErrorCode.REFUSED, "cannot load " + file + ": " + e.getMessage() + ". Copy the file from another node");
             }
             certificateFiles().forEach(this::upgradeCertificate);
         }
@@ -101,14 +101,14 @@ final class NodeKeys implements Door {
         credentials = new Credentials(authority, settings.bind(), Instant::now, stage);
     }
 
-    /** From now on it speaks TLS alone. */
+    /** Stores the CA and requires TLS from now on. */
     void adopt(Authority authority) throws IOException {
         adopt(authority, TlsStage.REQUIRES);
     }
 
-    /** From now on it is at that stage. */
+    /** Stores the CA and the TLS stage. */
     void adopt(Authority authority, TlsStage stage) throws IOException {
-        // Before the key, which alone stands for the last stage.
+        // Write the stage before the key, because a key without a stage file means that TLS is required.
         if (stage.takesPlainText()) {
             TokenFile.replace(settings.data().resolve(STAGE_FILE), stage.label());
         } else {
@@ -121,7 +121,7 @@ final class NodeKeys implements Door {
         use(authority, stage);
     }
 
-    /** From now on this is the API token. */
+    /** Replaces the API token. */
     void adopt(String other) throws IOException {
         if (!other.equals(token)) {
             TokenFile.replace(settings.tokenFile(), other);
@@ -129,7 +129,7 @@ final class NodeKeys implements Door {
         }
     }
 
-    /** It has got into no cluster: its secrets are those again. */
+    /** Restores the previous secrets after a failed attempt to create or join a cluster. */
     void revert(String oldToken, Credentials old) throws IOException {
         adopt(oldToken);
         if (old != null) {
@@ -142,7 +142,7 @@ final class NodeKeys implements Door {
         }
     }
 
-    /** Null while it speaks plain text. */
+    /** Returns null while the node does not use TLS. */
     Credentials credentials() {
         return credentials;
     }
@@ -151,34 +151,31 @@ final class NodeKeys implements Door {
         return Credentials.stageOf(credentials);
     }
 
-    /** Fails with REFUSED if it has none. */
+    /** Returns the CA. Fails with {@code REFUSED} if the node has none. */
     Authority authority() {
         if (credentials == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "this cluster speaks plain text, and nodes join it with its token file: 'stardust cluster secure' changes that");
+                    "this cluster does not use TLS, so it has no join tokens: nodes join with a copy of its API" + " token file. Run 'stardust cluster secure' to enable TLS");
         }
         return credentials.authority();
     }
 
-    /** Refuses a cluster in plain text where others could get into it. */
+    /** Rejects plain text on an address that other hosts can reach, unless {@code --insecure} is set. */
     void requireSafe() {
         if (credentials != null && stage().takesPlainText() && settings.needsTls()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "--bind " + settings.bind() + " is reachable from outside and this host is half switched to TLS:"
-                            + " start the node with --insecure once more, and run 'stardust cluster secure'");
+                    "--bind " + settings.bind() + " is reachable from other hosts, but this host is only half switched to TLS: start the node" + " with --insecure once more, then run 'stardust cluster secure'");
         }
         if (credentials == null && settings.needsTls()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "--bind " + settings.bind()
-                            + " is reachable from outside and the cluster speaks no TLS: join with a --token,"
-                            + " or start the node with --insecure if that network is yours alone; 'stardust cluster secure' switches TLS on");
+                    "--bind " + settings.bind() + " is reachable from other hosts, but the cluster does not use TLS. Join a TLS cluster with" + " --token, or start the node with --insecure if you trust everyone on the network." + " 'stardust cluster secure' enables TLS");
         }
     }
 
-    /** A client of another node, as this one speaks. */
+    /** Returns an API client for another node. It uses TLS if this node's stage calls for it. */
     ApiClient client(String address) {
         return new ApiClient(address, token, stage().dialsTls() ? credentials.context() : null);
     }

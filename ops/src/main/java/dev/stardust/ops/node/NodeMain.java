@@ -19,19 +19,22 @@ import java.nio.file.Files;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node process: runs until it is told to end. Its workers, and so its VMs, live on without it. */
+/**
+ * The entry point of the node process, the Stardust daemon of a host. VMs run in separate worker processes and keep
+ * running when the node exits.
+ */
 public final class NodeMain {
     private static final Logger LOG = LoggerFactory.getLogger(NodeMain.class);
 
-    /** For who asked it to leave to hear that it has. */
+    /** The delay before the exit, so that the client of {@code node leave} receives its response. */
     private static final long LAST_ANSWER_MS = 3_000;
 
-    /** Told to end: what fails from then on fails for that. */
+    /** Set when shutdown begins. Later failures are caused by the shutdown and are not reported. */
     private static volatile boolean ending;
 
     private NodeMain() {}
 
-    /** Starts; a failure is told in one line, with the exit code of its kind. */
+    /** Runs the node. A failure is printed as one line, and its error code determines the exit code. */
     public static void main(String[] args) throws InterruptedException {
         Lifeline.hold();
         Proxies.configureJdk();
@@ -67,13 +70,13 @@ public final class NodeMain {
         Thread end = new Thread(
                 () -> {
                     ending = true;
-                    LOG.info("node {} ends; its VMs run on", identity.hostId());
+                    LOG.info("node {} is stopping; its VMs keep running", identity.hostId());
                     api.close();
                     service.close();
                     try {
                         lock.close();
                     } catch (IOException e) {
-                        LOG.warn("the data folder's lock", e);
+                        LOG.warn("cannot release the lock on the data directory", e);
                     }
                 },
                 "node-end");

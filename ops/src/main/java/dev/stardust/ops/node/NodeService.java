@@ -29,7 +29,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A node: standby until it makes or joins a cluster, then a member until it leaves.
+ * The life cycle of a node and the API operations that change it. A node is on standby until it creates or joins a
+ * cluster, and is then a member until it leaves.
  */
 final class NodeService implements AutoCloseable {
     private final Settings settings;
@@ -98,7 +99,7 @@ final class NodeService implements AutoCloseable {
         MemberRoutes.witness(routes, seat::now);
     }
 
-    /** All that it can be asked for. */
+    /** Returns the routing table with all API operations. */
     Routes routes() {
         return routes;
     }
@@ -107,7 +108,7 @@ final class NodeService implements AutoCloseable {
         return keys;
     }
 
-    /** Takes its place in the cluster again, if it has one; or waits for a majority meanwhile. */
+    /** Rejoins the node's cluster, if it belongs to one. Without a quorum, the node keeps waiting in the background. */
     void startIfMember() throws IOException, InterruptedException {
         if (!seat.identity().cluster().isEmpty() && !recoveries.restorePending()) {
             RemovalWatch removal = new RemovalWatch(seat, keys);
@@ -120,7 +121,7 @@ final class NodeService implements AutoCloseable {
         recoveries.watch();
     }
 
-    /** Returns once it has left its cluster; fails when it cannot be in it any more. */
+    /** Blocks until the node has left its cluster. Throws if it was removed or can no longer take part. */
     void awaitLeft() {
         try {
             seat.left().join();
@@ -143,7 +144,7 @@ final class NodeService implements AutoCloseable {
                 now == null ? null : describe(now.hypervisors()));
     }
 
-    /** What runs guests on this host, and why not more. */
+    /** Describes the hypervisors of this host, and why any are unusable. */
     private static Nodes.Hypervisors describe(Hypervisors found) {
         return new Nodes.Hypervisors(
                 new Nodes.Kvm(
@@ -186,17 +187,17 @@ final class NodeService implements AutoCloseable {
         if (cluster.switching() != null && keys.credentials() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "that cluster is half switched to TLS: finish 'stardust cluster secure', then join with a --token of 'stardust cluster token'");
+                    "cannot join: the cluster is only half switched to TLS. Finish 'stardust cluster secure' on" + " a member, then join with --token and a token from 'stardust cluster token'");
         }
         if (Boolean.TRUE.equals(cluster.tls()) && keys.credentials() == null) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "that cluster speaks TLS: join with a --token of 'stardust cluster token'");
+                    ErrorCode.REFUSED, "cannot join without --token: the cluster uses TLS. Run 'stardust cluster token' on a" + " member to get a join token");
         }
         seat.join(seat.identityIn(cluster.uuid(), sponsor.generation()), sponsor);
         return cluster.uuid();
     }
 
-    /** @param work gives the cluster's UUID */
+    /** @param work returns the cluster's UUID */
     private CompletionStage<Made> entering(Work<String> work) {
         return later(() -> {
             synchronized (this) {
@@ -222,15 +223,13 @@ final class NodeService implements AutoCloseable {
         if (!seat.identity().cluster().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "node " + settings.name() + " belongs to cluster "
-                            + seat.identity().cluster()
-                            + " already: it cannot make or join another with this data folder; for another node give --node");
+                    "node " + settings.name() + " already belongs to cluster " + seat.identity().cluster() + ", so it cannot create or join another. To address a different node, use --node");
         }
     }
 
     private void requireCluster() {
         if (seat.identity().cluster().isEmpty()) {
-            seat.member(); // Says so.
+            seat.member(); // Throws the error for a node that is in no cluster.
         }
     }
 
@@ -246,7 +245,7 @@ final class NodeService implements AutoCloseable {
                     try {
                         done.complete(work.run());
                     } catch (IOException | RuntimeException | Error e) {
-                        // Also of a class that is missing: whoever asked would wait for ever.
+                        // Includes errors such as a missing class: the client would otherwise wait forever.
                         done.completeExceptionally(e);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();

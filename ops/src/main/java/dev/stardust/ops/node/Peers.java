@@ -13,14 +13,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** The other nodes of a cluster by HTTP, which works also where registry and actors do not. Calls block. */
+/**
+ * Queries the other nodes of the cluster over HTTP, which works even when Raft and the actor system are down. Calls
+ * block.
+ */
 record Peers(Seat seat, NodeKeys keys) {
     private static final long ANSWER_S = 6;
 
-    /** A node that answers. */
+    /** A node that responded. */
     record Peer(String host, String address, Clusters.Standing standing) {}
 
-    /** Addresses of the other hosts' APIs, by their ids. */
+    /** Returns the API addresses of the other hosts, by host id. */
     Map<String, String> others(Picture picture) {
         Map<String, String> all = new TreeMap<>();
         picture.hosts()
@@ -30,12 +33,12 @@ record Peers(Seat seat, NodeKeys keys) {
         return all;
     }
 
-    /** Those of them that answer as this node speaks. */
+    /** Returns the hosts that respond to this node's usual client. */
     List<Peer> answering(Map<String, String> hosts) {
         return answering(hosts, keys::client);
     }
 
-    /** Those of them that answer such a client, as the hosts that they were. */
+    /** Returns the hosts that respond to the given clients with the expected host id and cluster. */
     List<Peer> answering(Map<String, String> hosts, Function<String, ApiClient> clients) {
         Identity self = seat.identity();
         List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
@@ -55,7 +58,7 @@ record Peers(Seat seat, NodeKeys keys) {
                 .toList();
     }
 
-    /** Asks on a thread of its own, so that one who is slow holds up no other. */
+    /** Runs a request on its own thread, so that a slow host does not delay the others. */
     static <T> CompletableFuture<T> meanwhile(Supplier<T> question) {
         return CompletableFuture.supplyAsync(
                 question, task -> Daemons.named("peer").newThread(task).start());

@@ -32,7 +32,10 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Makes a new registry when the majority of the old one is lost, and has a node follow one that another has made. Calls block. */
+/**
+ * Recovers a cluster that has lost its Raft quorum. It creates a new cluster state from the surviving hosts or from a
+ * backup, and makes this node join a state that another node has created. Calls block.
+ */
 final class Recoveries implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Recoveries.class);
     private static final long LOOK_MS = 2_000;
@@ -46,7 +49,10 @@ final class Recoveries implements AutoCloseable {
     private final Peers peers;
     private final ScheduledExecutorService thread = Daemons.one("rejoin");
 
-    /** The API of a member that has said that it makes a new registry, which this one's may not know; or null. */
+    /**
+     * The API address of a member that has announced a recovery, or null. This node's cluster state may not know that
+     * member.
+     */
     private volatile String announced;
 
     Recoveries(Settings settings, Seat seat, NodeKeys keys) {
@@ -56,9 +62,9 @@ final class Recoveries implements AutoCloseable {
         peers = new Peers(seat, keys);
     }
 
-    /** From now on it looks for its cluster while it misses hosts of it. */
+    /** Starts polling unreachable hosts, to detect a recovery that happened without this node. */
     void watch() {
-        Daemons.every(thread, LOOK_MS, "finding the cluster", () -> FileWork.done(this::look));
+        Daemons.every(thread, LOOK_MS, "checking for a recovered cluster", () -> FileWork.done(this::look));
     }
 
     private Void look() throws IOException {
@@ -101,13 +107,13 @@ final class Recoveries implements AutoCloseable {
                 || standing.generation() <= seat.identity().generation()) {
             return false;
         }
-        LOG.warn("the cluster was recovered: this node joins its new registry at {}", address);
+        LOG.warn("the cluster was recovered: this node is joining the new cluster state at {}", address);
         seat.join(seat.identity().inGeneration(standing.generation()), Sponsor.at(keys.client(address)));
         announced = null;
         return true;
     }
 
-    /** Another node makes a new registry. */
+    /** Prepares to join the cluster state that another node is about to create. */
     void expect(String member) throws IOException {
         announced = member;
         CompletableFuture.delayedExecutor(JOINED_WITHIN_NS, TimeUnit.NANOSECONDS)
@@ -133,7 +139,7 @@ final class Recoveries implements AutoCloseable {
 
     Clusters.Backup backup() {
         if (seat.state().revision() == 0) {
-            seat.member(); // Says why there is none.
+            seat.member(); // Throws an error that explains why there is no cluster state.
         }
         seat.now()
                 .ifPresent(
@@ -141,13 +147,13 @@ final class Recoveries implements AutoCloseable {
         return Entries.of(seat.state()).backup(seat.identity().cluster());
     }
 
-    /** Restores the backup that was put into the data folder, if there is one. */
+    /** Restores the backup that was placed in the data directory, if there is one. */
     boolean restorePending() throws IOException, InterruptedException {
         Path file = settings.data().resolve(Clusters.Backup.PENDING);
         if (!Files.exists(file)) {
             return false;
         }
-        LOG.warn("restoring the backup in {}, as 'cluster restore --data' has asked", file);
+        LOG.warn("restoring the backup in {}, as requested by 'stardust cluster restore --data'", file);
         recover(
                 new Clusters.Recover(
                         true,
@@ -157,15 +163,14 @@ final class Recoveries implements AutoCloseable {
         return true;
     }
 
-    /** @param waits whether it returns only once the others have joined */
+    /** @param waits whether to return only after the other hosts have joined */
     Clusters.Recovery recover(Clusters.Recover request, boolean waits) throws IOException, InterruptedException {
         Identity self = seat.identity();
         Clusters.Backup source = request.backup() == null ? backup() : request.backup();
         if (!self.cluster().equals(source.cluster())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the backup is of cluster " + source.cluster()
-                            + ", and this node has none of its chunks: restore it on a host of that cluster");
+                    "cannot restore the backup: it belongs to cluster " + source.cluster() + ", whose chunks this node does not have. Restore it on a host of that cluster");
         }
         Map<String, String> others = peers.others(Picture.of(seat.state()));
         boolean knowsBetter = isLater(seat.state().revision(), self.generation(), source);
@@ -197,7 +202,7 @@ final class Recoveries implements AutoCloseable {
             seat.member()
                     .keepers()
                     .events()
-                    .add("cluster", "", "the registry was made anew on this host, from " + from);
+                    .add("cluster", "", "the cluster state was recovered on this host, from " + from);
             if (waits) {
                 awaitAll(hosts);
             }
@@ -205,7 +210,7 @@ final class Recoveries implements AutoCloseable {
         return entries.outcome(from, hosts);
     }
 
-    /** A registry that is older than the backup, or damaged, tells of no removal. */
+    /** Merges a backup with the newest state. A state that is damaged or older than the backup proves no removals. */
     private Entries restored(Entries old, Entries newest, boolean isLater, Set<String> living) {
         Entries all = old.withVmsOf(newest);
         return isLater
@@ -213,27 +218,33 @@ final class Recoveries implements AutoCloseable {
                 : all.withNamesFor(living, old, settings.name());
     }
 
-    /** Revisions begin anew with a generation, whose number is a time. */
+    /** Revisions restart in each generation, and a generation number is a timestamp. */
     private static boolean isLater(long revision, long generation, Clusters.Backup than) {
         return revision >= than.revision()
                 || (revision > 0 && generation >= Instant.parse(than.made()).getEpochSecond());
     }
 
-    /** Who has the newest registry, unless that is this node. Revisions of different generations say nothing of each other. */
+    /**
+     * Returns the host with the newest cluster state, or empty if that is this node. Revisions are only comparable
+     * within a generation.
+     */
     static Optional<Peers.Peer> ahead(Clusters.Standing own, List<Peers.Peer> living) {
         return living.stream()
                 .filter(peer -> NEWEST.compare(peer.standing(), own) > 0)
                 .max(Comparator.comparing(Peers.Peer::standing, NEWEST));
     }
 
-    /** Above all that are known; and by the clock, so that it is also above one that hosts have made which are away now. */
+    /**
+     * Returns a generation above all known ones. It follows the clock, so it also exceeds one that unreachable hosts
+     * created.
+     */
     static long nextGeneration(long own, List<Peers.Peer> living, Instant now) {
         long newest =
                 living.stream().mapToLong(peer -> peer.standing().generation()).reduce(own, Math::max);
         return Math.max(newest + 1, now.getEpochSecond());
     }
 
-    /** Such a node would go on with the old registry. */
+    /** Rejects a running node of an older version, which would continue with the old cluster state. */
     private void requireNoOlder(Map<String, String> hosts, List<Peers.Peer> living, Picture picture) {
         hosts.forEach((id, address) -> {
             if (!picture.isUpgraded(id)
@@ -241,8 +252,7 @@ final class Recoveries implements AutoCloseable {
                     && answers(id, address)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "the node at " + address
-                                + " runs an older Stardust, which joins no new registry: upgrade or stop it");
+                        "cannot recover: the node at " + address + " runs an older Stardust, which cannot join a recovered cluster. Upgrade or stop it");
             }
         });
     }
@@ -260,13 +270,13 @@ final class Recoveries implements AutoCloseable {
                 || living.stream().anyMatch(peer -> peer.standing().member())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "the cluster has a majority, or had one seconds ago: 'stardust node rm' removes hosts that are lost");
+                    "no recovery is needed: the cluster has a majority of its voters, or had one seconds ago." + " To remove a lost host, run 'stardust node rm HOST'");
         }
     }
 
     private void refound(Identity next, List<List<Op>> entries, List<Peers.Peer> living)
             throws IOException, InterruptedException {
-        // While there may still be a majority to hear of it.
+        // Suspend fencing first, while a quorum may still exist to record it.
         living.stream().filter(peer -> peer.standing().member()).forEach(peer -> keys.client(peer.address())
                 .ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
         seat.now().filter(member -> !member.isCutOff()).ifPresent(member -> member.keepers()
@@ -274,7 +284,7 @@ final class Recoveries implements AutoCloseable {
                 .toCompletableFuture()
                 .join());
         Nodes.Join here = new Nodes.Join(settings.bind() + ":" + settings.portBase());
-        // All at once: without a majority each waits in vain for 13 s to take its leave.
+        // In parallel: without a quorum, each node waits 13 s in vain while it shuts down.
         List<CompletableFuture<?>> aside = living.stream()
                 .<CompletableFuture<?>>map(peer ->
                         Peers.meanwhile(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
@@ -288,7 +298,7 @@ final class Recoveries implements AutoCloseable {
             if (System.nanoTime() - endNs > 0) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
-                        "the new registry is there, but not all hosts have joined it: see 'stardust node ls' and their logs");
+                        "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node" + " ls' and their logs");
             }
             Thread.sleep(LOOK_MS / 10);
         }

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
 
 /**
- * Asks the other hosts whether this one was removed, while it takes its place. Its own registry never hears of that, and would only
- * fail again and again.
+ * Asks the other hosts, while a node starts, whether it was removed from the cluster. Its own copy of the cluster state
+ * never receives the removal, so the node would otherwise retry forever.
  */
 final class RemovalWatch implements AutoCloseable {
     private static final long LOOK_MS = 300;
@@ -19,7 +19,7 @@ final class RemovalWatch implements AutoCloseable {
     RemovalWatch(Seat seat, NodeKeys keys) {
         this.seat = seat;
         peers = new Peers(seat, keys);
-        Daemons.every(thread, LOOK_MS, "asking whether this host was removed", this::look);
+        Daemons.every(thread, LOOK_MS, "checking whether this host was removed", this::look);
     }
 
     private void look() {

@@ -8,7 +8,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Marker;
 
-/** Ratis warns of each heartbeat that a voter who is cut off has not answered: one such line in ten seconds says as much. Named in logback.xml. */
+/**
+ * A log filter that limits one warning of Ratis, the Raft library, to once every ten seconds. Ratis otherwise logs
+ * every heartbeat that an unreachable voter misses. The filter is configured in logback.xml.
+ */
 public final class RepeatedWarnings extends TurboFilter {
     static final String LOGGER = "org.apache.ratis.grpc.server.GrpcLogAppender";
     private static final long QUIET_NS = TimeUnit.SECONDS.toNanos(10);

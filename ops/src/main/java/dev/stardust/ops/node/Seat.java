@@ -30,7 +30,10 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node's place in its cluster: its registry and its parts, which are started anew in the same process when that changes. Calls block. */
+/**
+ * A node's session in its cluster: the local Raft store and the {@link Member} that runs on it. Both are restarted
+ * within the process after a join, a recovery or a change of TLS stage. Calls block.
+ */
 final class Seat implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Seat.class);
     private static final long ADDED_TIMEOUT_MS = 30_000;
@@ -47,7 +50,10 @@ final class Seat implements AutoCloseable {
     private volatile boolean waits;
     private volatile boolean closed;
 
-    /** Those that the registry was opened with: the node's may be of the next stage by the time that the other parts start. */
+    /**
+     * The credentials that the Raft store was opened with. The node may reach the next TLS stage before its other
+     * components start.
+     */
     private Credentials credentials;
 
     Seat(Settings settings, NodeKeys keys, Identity identity, WorkerLauncher launcher) {
@@ -69,18 +75,21 @@ final class Seat implements AutoCloseable {
         return Optional.ofNullable(member);
     }
 
-    /** What its registry has, however old that is. */
+    /** Returns the local copy of the cluster state, however stale it is. */
     RegistryState state() {
         RaftRegistry open = registry;
         return open == null ? RegistryState.EMPTY : open.now();
     }
 
-    /** Completes when it has left its cluster, and fails when it cannot be in it any more. */
+    /** Completes when the node has left its cluster. Fails if it was removed or can no longer take part. */
     CompletableFuture<Void> left() {
         return left;
     }
 
-    /** Waits a little for a node that is starting: it listens before it has its place. */
+    /**
+     * Returns the running member. Waits briefly for a node that is starting, because the API listens before the node
+     * has rejoined.
+     */
     Member member() {
         if (member == null && !identity.cluster().isEmpty() && !waits) {
             seated.copy()
@@ -90,26 +99,26 @@ final class Seat implements AutoCloseable {
         return now().orElseThrow(() -> new ClusterException(
                 ErrorCode.REFUSED,
                 identity.cluster().isEmpty()
-                        ? "this node is in no cluster: stardust cluster init, or stardust cluster join MEMBER"
+                        ? "this node is in no cluster: run 'stardust cluster init' to create one, or 'stardust" + " cluster join MEMBER' to join one"
                         : waits
-                                ? "this node waits for a majority of the voters: start them, or 'stardust cluster recover' if they are lost"
-                                : "this node is still taking its place in the cluster: try again in a moment"));
+                                ? "this node is waiting for a majority of the voters: start their nodes, or run 'stardust" + " cluster recover' if they are permanently lost"
+                                : "this node is still rejoining its cluster: try again in a few seconds"));
     }
 
-    /** Takes the place that it had; without a majority it waits for one. */
+    /** Rejoins the node's cluster. Without a quorum, it returns and leaves the node waiting for one. */
     synchronized void resume() throws IOException, InterruptedException {
         keys.requireSafe();
         try {
             become(open(identity, RaftSettings::joining, true));
         } catch (IOException e) {
             if (left.isCompletedExceptionally()) {
-                return; // That tells why.
+                return; // That future carries the reason.
             }
             if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
             LOG.warn(
-                    "this node waits for a majority of the voters; 'stardust cluster recover' makes a new one if they are lost");
+                    "this node is waiting for a majority of the voters; run 'stardust cluster recover' if they" + " are permanently lost");
             waitForMajority();
         }
     }
@@ -119,20 +128,22 @@ final class Seat implements AutoCloseable {
         waits = true;
     }
 
-    /** It was removed from its cluster. Waits for nothing: closing its registry is what ends an attempt to take its place. */
+    /**
+     * Handles the removal of this host from its cluster. Takes no lock, because closing the Raft store is what aborts
+     * an attempt to rejoin.
+     */
     void expel() {
         left.completeExceptionally(
                 new ClusterException(
                         ErrorCode.REFUSED,
-                        "this host was removed from its cluster by 'node rm', and " + settings.data()
-                                + " serves no node any more: start one with an empty data folder (--data), then 'stardust cluster join'"));
+                        "this host was removed from its cluster by 'stardust node rm', so the data directory " + settings.data() + " can no longer be used. Start a node with an empty data directory (--data), then run" + " 'stardust cluster join'"));
         RaftRegistry open = registry;
         if (open != null && member == null) {
             open.close();
         }
     }
 
-    /** Takes its place if it waits for a majority, and there is one by now. */
+    /** Rejoins if the node was waiting for a quorum and there is now a leader. */
     synchronized void retry() throws IOException, InterruptedException {
         if (waits && registry != null && registry.leader().isPresent()) {
             try {
@@ -144,7 +155,7 @@ final class Seat implements AutoCloseable {
         }
     }
 
-    /** Starts its parts anew, once something that they are made with has changed. */
+    /** Restarts the node's components, so that they pick up changed settings such as the TLS stage. */
     synchronized void renew() throws IOException, InterruptedException {
         vacate();
         resume();
@@ -167,12 +178,17 @@ final class Seat implements AutoCloseable {
         return identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
     }
 
-    /** Makes a registry of itself alone, with these entries, and takes its place in that. */
+    /**
+     * Creates a new cluster state with these entries and with this node as its only voter, then starts the node on it.
+     */
     void found(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
         found(next, entries, () -> {});
     }
 
-    /** @param others waits until other nodes have ended their parts; it is run once this one has */
+    /**
+     * @param others waits until the other nodes have stopped their components; called after this node has stopped
+     *     its own
+     */
     synchronized void found(Identity next, List<List<Op>> entries, Runnable others)
             throws IOException, InterruptedException {
         replace(next, RaftSettings::first, others, fresh -> {
@@ -184,14 +200,14 @@ final class Seat implements AutoCloseable {
         });
     }
 
-    /** Takes a place in the registry of a member. */
+    /** Joins the cluster state of an existing member. */
     synchronized void join(Identity next, Sponsor sponsor) throws IOException, InterruptedException {
         replace(next, RaftSettings::joining, () -> {}, fresh -> {
             sponsor.admit(
                     new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
             if (!identity.cluster().isEmpty()) {
-                // That registry may never have heard of this host, nor of its VMs.
+                // The new cluster state may know neither this host nor its VMs.
                 Compare unknown = new Compare.Absent(Kind.RECLAIMS.key(next.hostId()));
                 fresh.commit(new Txn(
                                 UUID.randomUUID().toString(),
@@ -203,7 +219,10 @@ final class Seat implements AutoCloseable {
         });
     }
 
-    /** Ends its parts, so that none of them meets those of another registry; it waits for that one. */
+    /**
+     * Stops the node's components, so that they never meet those of another generation, and waits for the new cluster
+     * state.
+     */
     synchronized void stepAside() throws IOException {
         vacate();
         waitForMajority();
@@ -217,7 +236,10 @@ final class Seat implements AutoCloseable {
         void into(RaftRegistry fresh) throws InterruptedException;
     }
 
-    /** The registry of before stays on the disk, and is the node's until the new one has it. */
+    /**
+     * Switches to another cluster state. The previous one stays on disk, and remains in effect until the node is in the
+     * new one.
+     */
     private void replace(Identity next, Beginning how, Runnable between, Entering entering)
             throws IOException, InterruptedException {
         keys.requireSafe();
@@ -244,7 +266,7 @@ final class Seat implements AutoCloseable {
 
     private RaftRegistry open(Identity as, Beginning how, boolean existing) throws IOException {
         if (closed) {
-            throw new IOException("the node ends");
+            throw new IOException("the node is shutting down");
         }
         RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
         credentials = keys.credentials();
@@ -256,7 +278,7 @@ final class Seat implements AutoCloseable {
         try {
             member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials);
         } finally {
-            registry = member == null ? null : open; // One that fails has closed it.
+            registry = member == null ? null : open; // A member that fails to start has closed the store.
         }
         var unused = member.left().thenRun(() -> left.complete(null));
         seated.complete(null);

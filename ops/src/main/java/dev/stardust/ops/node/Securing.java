@@ -17,9 +17,12 @@ import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** How a node comes by its cluster's authority: by a join token, or step by step from a {@link TlsSwitch}. Calls block. */
+/**
+ * Installs the cluster's certificate authority (CA) on a node. A new node obtains it with a join token, and an existing
+ * member receives it from a {@link TlsSwitch}. Calls block.
+ */
 final class Securing {
-    /** How long hosts expect to be without a majority. */
+    /** How long fencing is suspended for a planned loss of quorum. */
     static final Duration PAUSE = Duration.ofMinutes(2);
 
     private static final Logger LOG = LoggerFactory.getLogger(Securing.class);
@@ -30,7 +33,10 @@ final class Securing {
     private final Seat seat;
     private final NodeKeys keys;
 
-    /** From its offer until it is opened, or null: what was overheard stays sealed also when the node is captured later. */
+    /**
+     * The one-time key for receiving the CA, or null. It is discarded after use, so recorded traffic stays secret even
+     * if the node is compromised later.
+     */
     private KeyEnvelope envelope;
 
     Securing(Settings settings, Seat seat, NodeKeys keys) {
@@ -41,11 +47,11 @@ final class Securing {
 
     Clusters.Token token(Integer seconds) {
         if (keys.credentials() == null && seat.identity().cluster().isEmpty()) {
-            seat.member(); // Says that there is no cluster.
+            seat.member(); // Throws the error for a node that is in no cluster.
         }
         int life = Objects.requireNonNullElse(seconds, USUAL_TOKEN_S);
         if (life < 1 || life > LONGEST_TOKEN_S) {
-            throw new ClusterException(ErrorCode.USAGE, "a join token lives from a second to 30 days");
+            throw new ClusterException(ErrorCode.USAGE, "the lifetime of a join token must be from 1 second to 30 days");
         }
         return new Clusters.Token(
                 JoinToken.of(admitting(), Instant.now().plusSeconds(life)).text());
@@ -56,7 +62,10 @@ final class Securing {
         return new Clusters.Keys(keys.authority().secretText(), keys.token());
     }
 
-    /** Gets what the members of a cluster have. The token goes only to a node that shows its authority. */
+    /**
+     * Exchanges a join token for the cluster's CA and API token. The join token is only sent to a node that proves to
+     * have this CA.
+     */
     void fetch(String member, String token) throws IOException {
         JoinToken read = JoinToken.parse(token);
         Clusters.Keys given = Sponsor.told(
@@ -65,13 +74,16 @@ final class Securing {
         keys.adopt(given.token());
     }
 
-    /** A newcomer refuses plain text, which other hosts may speak for as long as this one takes it. */
+    /**
+     * Returns the CA if new hosts may join. A new host rejects plain text, which other hosts may use for as long as
+     * this one accepts it.
+     */
     private Authority admitting() {
         Authority authority = keys.authority();
         if (keys.stage().takesPlainText()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "this cluster is half switched to TLS, and takes no new host: finish 'stardust cluster secure' first");
+                    "no host can join while the cluster is half switched to TLS: finish 'stardust cluster" + " secure' first");
         }
         return authority;
     }
@@ -83,17 +95,17 @@ final class Securing {
         return new Clusters.Offer(envelope.offer());
     }
 
-    /** What another node asks for. */
+    /** Advances to the TLS stage that another node requests. */
     synchronized void step(Clusters.Step step) throws IOException {
         TlsStage stage = TlsStage.of(step.stage())
                 .filter(TlsStage.PLAIN::isBefore)
                 .orElseThrow(() -> new ClusterException(
-                        ErrorCode.USAGE, "the stage is accepts, speaks or requires, not '" + step.stage() + "'"));
+                        ErrorCode.USAGE, "the TLS stage must be accepts, speaks or requires, not '" + step.stage() + "'"));
         advance(step.sealed() == null || keys.credentials() != null ? keys.authority() : opened(step.sealed()), stage);
     }
 
     private Authority opened(String sealed) {
-        String why = "it has made no offer since it started";
+        String why = "the node has not offered an encryption key since it started";
         try {
             if (envelope != null) {
                 return envelope.open(sealed);
@@ -103,11 +115,13 @@ final class Securing {
         }
         throw new ClusterException(
                 ErrorCode.REFUSED,
-                "host " + settings.name() + " cannot open the cluster's key (" + why
-                        + "): run 'stardust cluster secure' again");
+                "host " + settings.name() + " cannot decrypt the cluster's key (" + why + "): run 'stardust cluster secure' again");
     }
 
-    /** What a version asks for that switches all hosts at once; for null it only gets ready to be without a majority. */
+    /**
+     * Handles the request of an older version, which switches all hosts at once. With a null CA, it only prepares for a
+     * loss of quorum.
+     */
     void adopt(String authority) throws IOException {
         if (authority == null) {
             rest(PAUSE);
@@ -116,11 +130,11 @@ final class Securing {
         }
     }
 
-    /** Goes on to that stage, never back, and returns before its parts have. */
+    /** Advances to a TLS stage, and ignores an earlier one. Returns before the node's components have restarted. */
     synchronized void advance(Authority authority, TlsStage stage) throws IOException {
         if (keys.credentials() != null && !keys.authority().certificate().equals(authority.certificate())) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "host " + settings.name() + " has another authority already");
+                    ErrorCode.CONFLICT, "host " + settings.name() + " already has a different certificate authority");
         }
         if (keys.stage().isBefore(stage)) {
             keys.adopt(authority, stage);
@@ -129,7 +143,7 @@ final class Securing {
         }
     }
 
-    /** For so long from now on its VMs outlive its lease, and no other host starts them. */
+    /** Suspends fencing for the given time: this host's VMs outlive its lease, and no other host starts them. */
     void rest(Duration time) {
         seat.now()
                 .filter(member -> !member.isCutOff())
@@ -141,7 +155,7 @@ final class Securing {
         try {
             seat.renew();
         } catch (IOException | RuntimeException e) {
-            LOG.error("this node does not get its place with TLS", e);
+            LOG.error("this node cannot rejoin its cluster with TLS", e);
             seat.left().completeExceptionally(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -13,18 +13,18 @@ import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** A member of a cluster as a node that wants to join needs it; blocks. */
+/** The client through which a joining node talks to an existing member of the cluster. Calls block. */
 interface Sponsor {
-    /** What the member says of its cluster. */
+    /** Returns the cluster's status. */
     Cluster cluster();
 
-    /** That of its registry. */
+    /** Returns the generation of the cluster state. */
     long generation();
 
-    /** Has the newcomer taken in. */
+    /** Asks the member to add the joining node. */
     void admit(Newcomer newcomer);
 
-    /** The member behind an API. */
+    /** Returns a client for a member that is reached over HTTP. */
     static Sponsor at(ApiClient api) {
         return new Sponsor() {
             @Override
@@ -38,7 +38,7 @@ interface Sponsor {
                     return told(() -> api.ask(Clusters.STANDING, null)).generation();
                 } catch (ClusterException e) {
                     if (e.code() == ErrorCode.NOT_FOUND) {
-                        return 0; // An older version recovers nothing.
+                        return 0; // An older version has no recovery, and so no later generation.
                     }
                     throw e;
                 }
@@ -51,7 +51,7 @@ interface Sponsor {
         };
     }
 
-    /** What the member refuses is refused for the same reason here. */
+    /** Runs a request, and rethrows the member's error with the same error code. */
     static <T> T told(Supplier<T> answer) {
         try {
             return answer.get();
@@ -63,16 +63,15 @@ interface Sponsor {
             throw new ClusterException(
                     code,
                     e.getMessage().contains("API token")
-                            ? "the cluster has another API token than the node that is to join: give --token what 'stardust cluster token' prints"
-                                    + " on a member; for a cluster without TLS copy a member's token file to this node, and start it again"
+                            ? "cannot join: the cluster has a different API token than this node. Run 'stardust cluster" + " token' on a member and pass its output with --token. For a cluster without TLS, copy a" + " member's token file to this node and restart the node"
                             : e.getMessage()
                                     .replaceFirst(
                                             "(check|start one with .*) --node$",
-                                            "MEMBER is host:port of a member's API, like 10.0.0.1:7700"));
+                                            "MEMBER must be the host:port of a member's API, such as 10.0.0.1:7700"));
         }
     }
 
-    /** A member in this process. */
+    /** Returns a client for a member in this process. */
     static Sponsor of(NodeService member) {
         return new Sponsor() {
             @Override

@@ -6,18 +6,24 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Which host goes on next towards TLS, and how far, so that no two that work together are more than a stage apart. */
+/**
+ * Chooses which host advances next, and to which stage, while a running cluster is switched to TLS. Hosts that
+ * communicate are never more than one stage apart.
+ */
 final class SwitchOrder {
     private SwitchOrder() {}
 
     /**
-     * A host and the stage that it is to go to.
+     * A host and its next TLS stage.
      *
-     * @param late whether the others have gone on without it: it is out of the cluster until this is done
+     * @param late whether the other hosts advanced without it, which cuts it off until this step is done
      */
     record Move(String host, TlsStage to, boolean late) {}
 
-    /** Empty when all are there. Of hosts that are equally far, the first of the map goes first. */
+    /**
+     * Returns the next step, or empty when all hosts require TLS. Among hosts at the same stage, the map's order
+     * decides.
+     */
     static Optional<Move> next(Map<String, TlsStage> stages) {
         TlsStage least = Collections.min(stages.values());
         TlsStage most = Collections.max(stages.values());
@@ -34,7 +40,7 @@ final class SwitchOrder {
         } else if (stages.size() == 1) {
             to = TlsStage.REQUIRES;
         } else {
-            // The last of a pass leaves nobody behind by being the first of the next, which spares it a restart.
+            // The last host of a round can safely be the first of the next round, which saves it one restart.
             to = last.size() == 1 ? most.next() : least.next();
         }
         return Optional.of(new Move(last.get(0), to, late));

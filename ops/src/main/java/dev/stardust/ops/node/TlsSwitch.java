@@ -30,8 +30,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Takes a cluster from plain text to TLS, one host at a time, in the {@link SwitchOrder}. Each host keeps its own stage and this keeps
- * nothing, so any run goes on where another has ended. Calls block.
+ * Switches a running cluster from plain text to TLS, one host at a time, in the order of {@link SwitchOrder}. Each host
+ * stores its own stage, so a new run resumes an interrupted one. Calls block.
  */
 final class TlsSwitch {
     private static final long LOOK_MS = 200;
@@ -43,10 +43,10 @@ final class TlsSwitch {
     private final Recoveries recoveries;
     private final Peers peers;
 
-    /** Ids of the other hosts that this run takes along: those that answered at its start, or have lived since. */
+    /** Ids of the other hosts in this run: those that responded at its start or have been alive since. */
     private final Set<String> taken = new HashSet<>();
 
-    /** The last that this node had: it has none while it takes a step itself. */
+    /** The last known cluster state. The node has none while it restarts for its own step. */
     private Picture picture;
 
     TlsSwitch(Seat seat, NodeKeys keys, Securing securing, Recoveries recoveries) {
@@ -57,7 +57,7 @@ final class TlsSwitch {
         peers = new Peers(seat, keys);
     }
 
-    /** All hosts that answer; for the others it is run again. One that is asked for meanwhile waits for this one. */
+    /** Switches all reachable hosts. The others need another run. A concurrent call waits for this one. */
     synchronized Clusters.Secured run(Consumer<Clusters.Secured> progress) throws IOException, InterruptedException {
         picture = keys.credentials() == null || seat.state().revision() == 0
                 ? seat.member().catalog().current().toCompletableFuture().join()
@@ -72,7 +72,7 @@ final class TlsSwitch {
         List<Peers.Peer> hosts = awaitReady();
         for (Optional<Move> next = next(hosts); next.isPresent(); next = next(hosts)) {
             Move move = next.get();
-            // With two voters, or one of three away, a restart takes the majority with it.
+            // With two voters, or with one of three down, a restart loses the quorum.
             tellMembers(
                     hosts,
                     () -> securing.rest(Securing.PAUSE),
@@ -96,7 +96,10 @@ final class TlsSwitch {
                 news);
     }
 
-    /** This node first while it has no authority, so that a second run finds the one that others have got; then by their names. */
+    /**
+     * Orders hosts by name. This node goes first while it has no CA, so that a second run finds the CA that other hosts
+     * received.
+     */
     private Optional<Move> next(List<Peers.Peer> hosts) {
         Map<String, TlsStage> stages = new LinkedHashMap<>();
         hosts.stream()
@@ -137,7 +140,7 @@ final class TlsSwitch {
                 .join();
     }
 
-    /** Hosts of two authorities would never meet again. */
+    /** Rejects a second switch from another host: hosts with different CAs could never communicate again. */
     private void requireNotBegun(Picture now) {
         Stream.concat(
                         now.hosts().keySet().stream()
@@ -148,11 +151,14 @@ final class TlsSwitch {
                 .ifPresent(host -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "host " + now.hostName(host) + " has begun that: run 'stardust cluster secure' there");
+                            "the switch to TLS was started on host " + now.hostName(host) + ": run 'stardust cluster secure' there");
                 });
     }
 
-    /** All that are taken along, and this one, once each has its place; or at once while one is out anyway, whom the majority may need. */
+    /**
+     * Waits until this node and all hosts of the run have rejoined, and returns them. Returns at once if a host is cut
+     * off by its stage, because the quorum may need that host.
+     */
     private List<Peers.Peer> awaitReady() throws InterruptedException {
         long endNs = System.nanoTime() + Securing.PAUSE.toNanos();
         while (true) {
@@ -176,15 +182,16 @@ final class TlsSwitch {
             if (System.nanoTime() - endNs > 0) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
-                        "no further host is switched, since these do not answer or have no place in the cluster: "
-                                + String.join(", ", names(unwell.stream()))
-                                + "; see their logs, start those that are away, and run 'stardust cluster secure' again");
+                        "the switch to TLS has stopped, because these hosts do not respond or have not rejoined the" + " cluster: " + String.join(", ", names(unwell.stream())) + ". Check their logs, start the nodes that are down, and run 'stardust cluster secure' again");
             }
             Thread.sleep(LOOK_MS);
         }
     }
 
-    /** A member has written to the registry at its stage; whether its actors are heard is tried. */
+    /**
+     * Returns the hosts that are not ready. Being a member proves that Raft works at a host's stage; its actors are
+     * probed separately.
+     */
     private List<String> unwell(List<Peers.Peer> hosts) {
         List<String> out = hosts.stream()
                 .filter(host -> !host.standing().member())
@@ -205,7 +212,7 @@ final class TlsSwitch {
                                 host,
                                 EventDesk.NAME,
                                 ACTORS_WITHIN,
-                                "trying its actors",
+                                "checking the connection to its node",
                                 told -> new EventDesk.Read(-1, "", told))
                         .handle((page, failure) -> failure == null)
                         .toCompletableFuture()
@@ -213,7 +220,10 @@ final class TlsSwitch {
                 .isPresent();
     }
 
-    /** By TLS where that is taken. The token goes out in plain text only to hosts that have spoken nothing else. */
+    /**
+     * Returns the hosts that respond, trying TLS first. The API token is sent in plain text only to hosts that have
+     * never used TLS.
+     */
     private List<Peers.Peer> answering(Map<String, String> hosts) {
         List<Peers.Peer> found = new ArrayList<>();
         Map<String, String> plain = new TreeMap<>(hosts);
@@ -228,10 +238,9 @@ final class TlsSwitch {
             if (peer.standing().tls() == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + picture.hostName(peer.host())
-                                + " runs an older Stardust, which cannot do that: upgrade it first");
+                        "host " + picture.hostName(peer.host()) + " runs an older Stardust, which cannot switch to TLS in stages: upgrade it first");
             }
-            // One that says more, and has not shown a certificate, is asked by TLS the next time.
+            // A host that claims a later stage without showing a certificate is queried over TLS next time.
             if (stageOf(peer) == TlsStage.PLAIN) {
                 found.add(peer);
             }
@@ -255,8 +264,7 @@ final class TlsSwitch {
         } catch (CliException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the switch stops at host " + picture.hostName(host.host())
-                            + ", and 'stardust cluster secure' goes on from there: " + e.getMessage());
+                    "the switch to TLS stopped at host " + picture.hostName(host.host()) + " (run 'stardust cluster secure' again to resume it): " + e.getMessage());
         }
     }
 
@@ -264,7 +272,9 @@ final class TlsSwitch {
         return new ApiClient(address, keys.token(), tls ? keys.tls().orElseThrow() : null);
     }
 
-    /** A version that tells none, and has answered by TLS, knows no stage but the last. */
+    /**
+     * An older version reports no stage. If it responded over TLS, it is at the last stage, the only one that it knows.
+     */
     private static TlsStage stageOf(Peers.Peer host) {
         return TlsStage.of(host.standing().tls()).orElse(TlsStage.REQUIRES);
     }

@@ -10,17 +10,20 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 
-/** A worker process: machines, and what migrations do to them. Loads neither Pekko nor Ratis. */
+/**
+ * The entry point of a worker process, which runs VMs and does their part of migrations and snapshots. It loads neither
+ * Pekko (actors) nor Ratis (Raft).
+ */
 public final class WorkerMain {
     private WorkerMain() {}
 
-    /** Serves VMs in the folder given as the only argument until a node asks for the end. */
+    /** Runs VMs until a node asks the worker to exit. The only argument is the worker's directory. */
     public static void main(String[] args) throws IOException, InterruptedException {
         WorkerRuntime.run(Path.of(args[0]), ops());
         System.exit(0);
     }
 
-    /** What other modules add to one worker. */
+    /** Returns the operations that other modules add to a worker. */
     static Map<String, WorkerOp> ops() {
         Map<String, WorkerOp> ops = new HashMap<>(MigrationOps.all());
         ops.putAll(BaseExport.ops());

@@ -1,2 +1,5 @@
-/** The processes of a host: a node from its start until it is in a cluster, and workers. */
+/**
+ * The entry points of the node and worker processes, and a node's life cycle: creating or joining a cluster, switching
+ * to TLS, and recovery.
+ */
 package dev.stardust.ops.node;

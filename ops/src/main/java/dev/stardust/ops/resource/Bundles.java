@@ -4,81 +4,81 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 
-/** VMs that are taken from one cluster to another in a file. */
+/** The API operations for bundles: .smolmachine files that carry a VM from one cluster to another. */
 public final class Bundles {
     public static final Operation<Pack, Contents> PACK = Operation.post(
                     "/bundles",
                     Pack.class,
                     Contents.class,
-                    "Tells what a VM as it is now, or a snapshot, is made of, for who writes it into a file.")
+                    "Prepare a VM or snapshot for export, and return the description from which the client" + " writes a bundle file.")
             .asJob();
     public static final Operation<byte[], Chunks> CHUNKS = Operation.post(
             "/chunks",
             byte[].class,
             Chunks.class,
-            "Up to 64 chunks by their ids, 32 bytes each: of each its length, u32 big-endian, and its bytes.");
+            "Download up to 64 chunks. The body lists their ids, 32 bytes each. The response has each" + " chunk's length (u32, big-endian) and bytes.");
     public static final Operation<File, Checked> CHECK = Operation.post(
-            "/bundles/check", File.class, Checked.class, "Tells who signed a file, and what VM is in it.");
+            "/bundles/check", File.class, Checked.class, "Return the signer of a bundle file and the name of the VM in it.");
     public static final Operation<Run, Deployments.Plan> RUN = Operation.post(
                     "/bundles/run",
                     Run.class,
                     Deployments.Plan.class,
-                    "Takes what the cluster lacks from a file, and starts the VM that is in it.")
+                    "Start the VM in a bundle file, importing the chunks that the cluster lacks.")
             .asJob();
     public static final Operation<Import, Named> IMPORT = Operation.post(
                     "/bundles/import",
                     Import.class,
                     Named.class,
-                    "Takes what the cluster lacks from a file, and keeps the VM that is in it as a snapshot.")
+                    "Import the VM in a bundle file as a snapshot, without starting it.")
             .asJob();
 
     private Bundles() {}
 
     /**
-     * What is to be packed.
+     * A request to export a VM or snapshot as a bundle.
      *
-     * @param of a VM or a snapshot
-     * @param memory whether with its memory: true if it must have that, false for its disks alone, missing for what there is
-     * @param encrypted whether it is to be encrypted: memory that secrets were in is not given out otherwise
+     * @param of the name of a VM or snapshot
+     * @param memory true to require memory, false for disks only; missing to include memory if there is any
+     * @param encrypted whether the bundle will be encrypted; memory that may hold secrets is only exported if it is
      */
     public record Pack(@Needed String of, Boolean memory, boolean encrypted) {}
 
     /**
-     * What a file is to have.
+     * The description that a client writes into a bundle.
      *
-     * @param vm its configuration
+     * @param vm the VM's configuration
      */
     public record Contents(JsonNode vm) {}
 
-    /** Chunks, one after the other. */
+    /** A batch of downloaded chunks, concatenated. */
     public record Chunks(byte[] chunks) {}
 
     /**
-     * A file.
+     * A reference to a bundle file.
      *
-     * @param path on the node's host, or its address on a web server
-     * @param key what it is encrypted with, 64 hex digits; missing if it is not
+     * @param path a path on the node's host, or a URL
+     * @param key the encryption key as 64 hex digits; missing if the bundle is not encrypted
      */
     public record File(@Needed String path, String key) {}
 
     /**
-     * What is in a file.
+     * The result of inspecting a bundle file.
      *
-     * @param root tells it from all others: who has seen this runs no other
-     * @param signer the key of who signed it, missing if nobody did
-     * @param known the name by which this node trusts that signer, or missing
+     * @param root the hash that identifies the bundle; pass it to {@link Run} to be sure that the same bundle runs
+     * @param signer the signer's public key; missing if the bundle is unsigned
+     * @param known the name under which this node trusts the signer, or missing
      * @param vm the VM's name
-     * @param notes what will be different here
+     * @param notes how the VM will behave differently in this cluster
      */
     public record Checked(String root, String signer, String known, String vm, List<String> notes) {}
 
     /**
-     * A VM that is to start from a file.
+     * A request to start a VM from a bundle file.
      *
-     * @param root as it was told of the file
-     * @param trustedOnly whether its signer must be trusted, as the node's setting says for all
-     * @param secrets files of the VM's host by the names that its command finds them by
-     * @param vm what else is asked for, as of a VM that starts from a snapshot
+     * @param root the hash from {@link Checked}
+     * @param trustedOnly whether to require a trusted signer, even if the node's setting does not
+     * @param secrets the files on the VM's host that provide its secrets, by secret name
+     * @param vm further VM fields, as for a VM that starts from a snapshot
      */
     public record Run(
             @Needed String path,
@@ -89,9 +89,9 @@ public final class Bundles {
             JsonNode vm) {}
 
     /**
-     * A snapshot that is to be made of a file; the fields are those of {@link Run}.
+     * A request to import a bundle file as a snapshot. The fields are those of {@link Run}.
      *
-     * @param name the snapshot's name; missing for that of the VM
+     * @param name the snapshot's name; missing to use the VM's name
      */
     public record Import(
             @Needed String path,

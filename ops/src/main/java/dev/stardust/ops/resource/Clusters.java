@@ -2,137 +2,140 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 
-/** A cluster as a whole: its encryption, its backup, and its way back from a lost majority. */
+/**
+ * The API operations for a cluster as a whole: join tokens, the switch to TLS, backup, and recovery from a lost quorum.
+ */
 public final class Clusters {
     public static final Operation<Lifetime, Token> TOKEN = Operation.post(
             "/cluster/tokens",
             Lifetime.class,
             Token.class,
-            "Makes a token with which nodes join a cluster that speaks TLS.");
+            "Create a join token, with which new nodes join a cluster that uses TLS.");
     public static final Operation<Token, Keys> ENROL = Operation.post(
             "/cluster/enrol",
             Token.class,
             Keys.class,
-            "Gives a node that joins what members have; asked by that node itself, over TLS, without the API token.");
+            "Exchange a join token for the cluster's certificate authority and API token. A joining" + " node calls this over TLS, without an API token.");
     public static final Operation<Void, Secured> SECURE = Operation.post(
                     "/cluster/secure",
                     Void.class,
                     Secured.class,
-                    "Has all nodes speak TLS, one after the other; their VMs run on.")
+                    "Switch all nodes to TLS, one at a time. VMs keep running.")
             .asJob();
     public static final Operation<Void, Offer> OFFER = Operation.post(
             "/cluster/secure/offer",
             Void.class,
             Offer.class,
-            "Tells a public key that the authority can be sealed to; asked by the node that secures the cluster.");
+            "Return a one-time public key for encrypting the certificate authority. Called by the node" + " that switches the cluster to TLS.");
     public static final Operation<Step, Named> STEP = Operation.post(
             "/cluster/secure/step",
             Step.class,
             Named.class,
-            "Takes the node to a stage on the way to TLS; asked by the node that secures the cluster.");
+            "Advance this node to a later TLS stage. Called by the node that switches the cluster to TLS.");
     public static final Operation<Void, Named> SETTLE = Operation.post(
             "/cluster/secure/end",
             Void.class,
             Named.class,
-            "Has the node count on a majority again; asked by the node that has secured the cluster.");
+            "Re-enable fencing, which was suspended during the switch to TLS. Called by the node that" + " ran the switch.");
     public static final Operation<Keys, Named> ADOPT = Operation.post(
             "/cluster/authority",
             Keys.class,
             Named.class,
-            "Has the node speak TLS from now on, or without an authority get ready for that; asked by another node.");
+            "Install the certificate authority and require TLS. Without an authority, only suspend" + " fencing for a planned loss of quorum. Called by another node.");
     public static final Operation<Void, Standing> STANDING = Operation.get(
             "/cluster/standing",
             Standing.class,
-            "How far the node's registry is, also without a majority; ?host= tells whether that one was removed.");
+            "Return the generation and revision of this node's copy of the cluster state, even without" + " a quorum. With ?host=ID, also report whether that host was removed.");
     public static final Operation<Void, Backup> BACKUP =
-            Operation.get("/cluster/backup", Backup.class, "All that the node's registry has.");
+            Operation.get("/cluster/backup", Backup.class, "Return a backup of this node's copy of the cluster state. It contains no disk or memory data.");
     public static final Operation<Recover, Recovery> RECOVER = Operation.post(
                     "/cluster/recover",
                     Recover.class,
                     Recovery.class,
-                    "Makes a new registry of the hosts that answer, from the newest that they have or from a backup; tells what that would do unless it is confirmed.")
+                    "Rebuild the cluster state with the reachable hosts, from their newest copy or from a" + " backup. Unless 'confirmed' is true, only report what would happen.")
             .asJob();
     public static final Operation<Nodes.Join, Named> REJOIN = Operation.post(
             "/cluster/rejoin",
             Nodes.Join.class,
             Named.class,
-            "Has the node leave its registry for the one that a member is making; asked by that member.");
+            "Make this node join the cluster state that another member is rebuilding. Called by that" + " member during a recovery.");
 
     private Clusters() {}
 
-    /** In seconds; missing for an hour. */
+    /** The lifetime of a join token in seconds. The default is one hour. */
     public record Lifetime(Integer seconds) {}
 
-    /** A join token. */
+    /** A join token, which lets a new node join a cluster that uses TLS. */
     public record Token(@Needed String token) {}
 
-    /** The authority with its key, as PEM, and the API token. */
+    /** The cluster's secrets: its certificate authority with the private key, as PEM, and its API token. */
     public record Keys(String authority, String token) {}
 
     /**
-     * Hosts by their names.
+     * The result of switching a cluster to TLS. Hosts are given by name.
      *
-     * @param waiting those that did not answer, and are out of the cluster until they are secured too
-     * @param news a line for each step that is done
+     * @param waiting hosts that did not respond; they are cut off until they are switched too
+     * @param news one line for each completed step
      */
     public record Secured(List<String> hosts, List<String> waiting, List<String> news) {
-        /** As a version tells it that switches all hosts at once. */
+        /** Creates the response of an older version, which switches all hosts at once. */
         public Secured(List<String> hosts, List<String> waiting) {
             this(hosts, waiting, List.of());
         }
     }
 
-    /** A public key of X25519, in Base64. */
+    /** A one-time X25519 public key in Base64, to which another node encrypts the cluster's certificate authority. */
     public record Offer(String key) {}
 
     /**
-     * Where a node is to go on to.
+     * A request that advances a node to a later stage of the switch to TLS.
      *
      * @param stage {@code accepts}, {@code speaks} or {@code requires}
-     * @param sealed the authority, sealed to the node's offer; missing for one that has it
+     * @param sealed the certificate authority, encrypted to the node's {@link Offer}; missing if the node already
+     *     has it
      */
     public record Step(@Needed String stage, String sealed) {}
 
     /**
-     * Of a node.
+     * A node's membership status, which it can report even without a quorum.
      *
-     * @param generation of its registry: 0 of a cluster's first
-     * @param member whether it has its place, and a majority
-     * @param tls {@code plain}, or the stage of its last {@link Step}; missing of a version that knows no steps
+     * @param generation the generation of its cluster state; 0 if the cluster was never recovered
+     * @param member whether the node has joined and has a quorum
+     * @param tls {@code plain}, or the stage of its last {@link Step}; missing from a version without stages
      */
     public record Standing(
             String host, String cluster, long generation, long revision, boolean member, boolean removed, String tls) {
-        /** As such a version tells it. */
+        /** Creates the response of a version without TLS stages. */
         public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {
             this(host, cluster, generation, revision, member, removed, null);
         }
     }
 
     /**
-     * A registry, without chunks.
+     * A backup of the cluster state. It contains no chunks, so no disk or memory data.
      *
-     * @param entries a JSON object of keys and values, by gzip
+     * @param entries a gzip-compressed JSON object of keys and values
      */
     public record Backup(String cluster, long revision, String made, byte[] entries) {
-        /** What its file says that it is. */
+        /** The type marker of a backup file. */
         public static final String KIND = "stardust-backup";
 
         public static final int VERSION = 1;
 
-        /** In a data folder, one that the node is to restore when it starts. */
+        /** The name of a backup file in the data directory that the node restores at its next start. */
         public static final String PENDING = "restore.json";
     }
 
-    /** From a backup, or without one from what the hosts have. */
+    /** A request to recover the cluster state, from a backup or else from the newest copy on a reachable host. */
     public record Recover(boolean confirmed, Backup backup) {}
 
     /**
-     * What is done, by names.
+     * The result or preview of a cluster recovery. Hosts, VMs and volumes are given by name.
      *
-     * @param from the host whose registry is taken, or when the backup was made
-     * @param away hosts that do not answer, and count as dead
-     * @param vms those of these hosts
-     * @param volumes likewise, without those that have copies
+     * @param from the host whose cluster state is used, or the time of the backup
+     * @param away unreachable hosts, which count as dead
+     * @param vms the VMs on those hosts
+     * @param volumes the volumes on those hosts that are not replicated
      */
     public record Recovery(
             String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {}

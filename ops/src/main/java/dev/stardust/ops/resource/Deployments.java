@@ -3,51 +3,53 @@ package dev.stardust.ops.resource;
 import java.util.List;
 import java.util.Map;
 
-/** Files of VMs that are started over the cluster. Their name goes in the header {@code X-File-Name}. */
+/**
+ * The API operations for deployments: sets of VMs that a YAML file describes. The file's name is sent in the header
+ * {@code X-File-Name}.
+ */
 public final class Deployments {
     public static final Operation<String, Valid> VALIDATE =
-            postFile("/deployments/validate", Valid.class, "Checks a file against the cluster.");
+            postFile("/deployments/validate", Valid.class, "Validate a deployment file against the cluster, without deploying it.");
     public static final Operation<String, Plan> PLAN =
-            postFile("/deployments/plan", Plan.class, "Tells what deploying a file would do to each VM.");
+            postFile("/deployments/plan", Plan.class, "Report what deploying a file would do to each VM.");
     public static final Operation<String, Plan> DEPLOY = postFile(
                     "/deployments",
                     Plan.class,
-                    "Deploys a file; ?prune=true stops VMs that it has no more, ?fresh-disk=VM begins with a VM's images"
-                            + " again, ?dry-run=true returns the plan and changes nothing.")
+                    "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM," + " reset that VM's disks to its images. With ?dry-run=true, return the plan and change" + " nothing.")
             .asJob();
 
     public static final Operation<String, Plan> KEEP_PLAN = postFile(
             "/plans",
             Plan.class,
-            "Tells what deploying a file would do, with the options of that, and keeps it for an hour under an id.");
+            "Report what deploying a file would do, and store that plan under an id for one hour. Takes" + " the same options as POST /deployments.");
     public static final Operation<Void, Plan> APPLY = Operation.post(
-                    "/plans/{plan}", Void.class, Plan.class, "Does just what a plan says, or nothing.")
+                    "/plans/{plan}", Void.class, Plan.class, "Apply a stored plan. Nothing is changed if the plan is out of date.")
             .asJob();
     public static final Operation<Void, Summary[]> LIST =
-            Operation.get("/deployments", Summary[].class, "The deployments.");
+            Operation.get("/deployments", Summary[].class, "List all deployments.");
     public static final Operation<Void, Details> GET =
-            Operation.get("/deployments/{deployment}", Details.class, "One, with its VMs, files and quota.");
+            Operation.get("/deployments/{deployment}", Details.class, "Return a deployment with its VMs, revision history and quota.");
     public static final Operation<Scale, Plan> SCALE = Operation.post(
                     "/deployments/{deployment}/scale",
                     Scale.class,
                     Plan.class,
-                    "Deploys its file with other counts; VMs that are too many are stopped.")
+                    "Change the replica counts of a deployment. Surplus VMs are stopped.")
             .asJob();
     public static final Operation<Rollback, Plan> ROLL_BACK = Operation.post(
                     "/deployments/{deployment}/rollback",
                     Rollback.class,
                     Plan.class,
-                    "Deploys an earlier file again; VMs that it has not are stopped.")
+                    "Roll a deployment back to an earlier revision. VMs that are not in that revision are stopped.")
             .asJob();
     public static final Operation<Limits, Limits> QUOTA = Operation.post(
             "/deployments/{deployment}/quota",
             Limits.class,
             Limits.class,
-            "Limits what a deployment may have, also before it is there; answers with its limits.");
+            "Set the quota of a deployment, which need not exist yet, and return the resulting limits.");
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/deployments/{deployment}",
                     Named.class,
-                    "Removes its VMs and its history; with ?force=true VMs that run, too. Volumes stay.")
+                    "Remove a deployment with its VMs and history, but keep its volumes. Running VMs require" + " ?force=true.")
             .withFlag("force")
             .asJob();
 
@@ -59,17 +61,17 @@ public final class Deployments {
                 .withParameter("fresh-disk", String.class);
     }
 
-    /** How many VMs a right file has. */
+    /** The result of validating a deployment file: the number of VMs in it. */
     public record Valid(int vms) {}
 
     /**
-     * What is done to each VM.
+     * The plan, progress or result of a deploy: the change to each VM.
      *
-     * @param done how many are as they should be, while they are being made so
-     * @param total of so many
-     * @param vms how they are in the end
-     * @param id of one that is kept
-     * @param news the last things that a rolling update has done
+     * @param done the number of VMs that have reached their target state, while the deploy runs
+     * @param total the number of VMs that {@code done} counts towards
+     * @param vms the final state of the VMs
+     * @param id the id of a stored plan
+     * @param news the latest steps of a rolling update
      */
     public record Plan(
             String deployment,
@@ -79,22 +81,22 @@ public final class Deployments {
             List<Vms.Vm> vms,
             String id,
             List<String> news) {
-        /** One without news. */
+        /** Creates a plan without rolling-update steps. */
         public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms, String id) {
             this(deployment, changes, done, total, vms, id, null);
         }
 
-        /** One that is not kept. */
+        /** Creates a plan that is not stored. */
         public Plan(String deployment, List<Change> changes, Integer done, Integer total, List<Vms.Vm> vms) {
             this(deployment, changes, done, total, vms, null);
         }
     }
 
     /**
-     * A deployment.
+     * One row in the list of deployments.
      *
-     * @param revision number of its present file; 0 if none is kept
-     * @param wanted how many VMs that has, as it is scaled; {@code vms} are all that there are
+     * @param revision the current revision; 0 if no file is stored
+     * @param wanted the desired number of VMs after scaling; {@code vms} counts all existing VMs
      * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
      * @param status {@code updating}, {@code rolling back} or {@code halted}; missing if no deploy is unfinished
      */
@@ -112,18 +114,18 @@ public final class Deployments {
             this(name, vms, running, memoryMib, revision, wanted, null, null);
         }
 
-        /** As an older version tells it. */
+        /** Creates the response of an older version. */
         public Summary(String name, int vms, int running, long memoryMib, int revision) {
             this(name, vms, running, memoryMib, revision, null);
         }
     }
 
     /**
-     * One with all about it.
+     * A deployment with its VMs, revision history and quota.
      *
-     * @param summary its line of the list; missing of an older version
-     * @param failure why the last update rolls back or has halted; else missing
-     * @param members the revision of each VM; missing of an older version
+     * @param summary its row in the list; missing from an older version
+     * @param failure why the last update is rolling back or has halted; else missing
+     * @param members the revision of each VM; missing from an older version
      */
     public record Details(
             String name,
@@ -149,29 +151,32 @@ public final class Deployments {
     public record MemberRevision(String vm, Integer revision, String state, List<String> differences) {}
 
     /**
-     * A file of it.
+     * One revision in the history of a deployment.
      *
-     * @param counts in place of those in the file
-     * @param text missing if it was too long to be kept
+     * @param counts replica counts that override those in the file
+     * @param text the deployment file; missing if it was too large to store
      */
     public record Version(int revision, String made, String note, Map<String, Integer> counts, String text) {}
 
-    /** How many replicas entries of the file are to have, by their names. */
+    /** A request to scale a deployment: the replica count for each named entry of its file. */
     public record Scale(Map<String, Integer> counts) {}
 
-    /** To which revision; missing for the one before. */
+    /** A request to roll a deployment back. Without a revision, the previous one is used. */
     public record Rollback(Integer revision) {}
 
-    /** The most that its VMs may be and have together: 0 for no limit, missing for as it is. */
+    /**
+     * The quota of a deployment: its maximum number of VMs and their total memory. 0 means no limit, and a missing
+     * field keeps the current limit.
+     */
     public record Limits(Integer vms, Long memoryMib) {}
 
     /**
-     * What is done to a VM.
+     * The change that a deploy makes to one VM.
      *
      * @param change {@code new}, {@code same}, {@code restart}, {@code gone} or {@code stop}
-     * @param differences what is new of it, in the words of deployment files
-     * @param freshDisk whether it loses what it wrote to its disks
-     * @param olderImage whether it keeps a disk whose image the file means no longer
+     * @param differences the fields that change, named as in deployment files
+     * @param freshDisk whether the VM loses the data that it wrote to its disks
+     * @param olderImage whether the VM keeps a disk from an image that the file no longer refers to
      */
     public record Change(
             String vm, String change, String host, boolean freshDisk, boolean olderImage, List<String> differences) {}

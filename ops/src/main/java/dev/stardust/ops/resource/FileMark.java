@@ -9,27 +9,28 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What tells a file from all others at the same path of other machines: two processes that find the same mark see the same file. Nobody can set
- * the time of a file's last change of status, so that no copy has that of its original.
+ * A fingerprint of a file's metadata. Client and node compare it to find out whether a path names the same file for
+ * both, in which case no upload is needed. It includes the inode change time, which cannot be set, so a copy never
+ * matches its original.
  */
 public final class FileMark {
 
     private FileMark() {}
 
-    /** That of a file or a folder; links are followed. */
+    /** Returns the fingerprint of a file or directory. Symbolic links are followed. */
     public static String of(Path file) throws IOException {
-        if (HostSystem.HERE == HostSystem.WINDOWS) { // It tells no such time, and a copy is made at another.
+        if (HostSystem.HERE == HostSystem.WINDOWS) { // Windows has no inode change time, but a copy has a different creation time.
             return new TreeMap<>(Files.readAttributes(file, "creationTime,lastModifiedTime,size"))
                     .values()
                     .toString();
         }
         Map<String, Object> known = Files.readAttributes(file, "unix:dev,ino,ctime,size");
         String mark = known.get("ino") + " " + known.get("ctime") + " " + known.get("size");
-        // What changes below a folder does not change it: only on the same machine it has the same in it.
+        // A directory's metadata does not reflect changes below it, so its contents match only on the same host.
         return Files.isDirectory(file) ? mark + " " + known.get("dev") + " " + boot() : mark;
     }
 
-    /** Another one each time that the machine starts. */
+    /** Returns an id that changes each time the host boots. */
     public static String boot() throws IOException {
         return HostFacts.HERE.bootId();
     }

@@ -3,74 +3,77 @@ package dev.stardust.ops.resource;
 import java.util.List;
 import java.util.Map;
 
-/** What is done in and with the guests of VMs. Bytes are base64 in JSON, and at most 64 KiB at once. */
+/**
+ * The API operations that access a VM's guest: logs, console, commands and file copies. In JSON, binary data is base64
+ * and at most 64 KiB per request.
+ */
 public final class Guests {
     public static final Operation<Void, Log> LOG = Operation.get(
-            "/vms/{vm}/logs", Log.class, "What the guest wrote to its serial port, from the byte ?offset=N on.");
+            "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.");
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
             "/vms/{vm}/logs/offset",
             Log.class,
-            "Returns as 'next' the offset of the first output since ?sinceMs=MILLISECONDS of the Unix epoch.");
+            "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of" + " the Unix epoch.");
     public static final Operation<Typed, Printed> CONSOLE = Operation.post(
             "/vms/{vm}/console",
             Typed.class,
             Printed.class,
-            "Types at the console and tells what the guest printed since.");
+            "Send input to the VM's console, and return the output since the session's last request.");
     public static final Operation<Order, Output> BEGIN = Operation.post(
             "/vms/{vm}/sessions",
             Order.class,
             Output.class,
-            "Begins a command in the guest, or looks on at the one that the VM is there for.");
+            "Start a command in the guest. Without a command, attach to the VM's main command.");
     public static final Operation<Input, Output> INPUT = Operation.post(
-            "/vms/{vm}/sessions/{session}/input", Input.class, Output.class, "Does something to that command.");
+            "/vms/{vm}/sessions/{session}/input", Input.class, Output.class, "Send input, a signal or a terminal size to the command of a session, or close the session.");
     public static final Operation<Void, Output> OUTPUT = Operation.post(
             "/vms/{vm}/sessions/{session}/output",
             Void.class,
             Output.class,
-            "What that command wrote; waits for a second if that is nothing.");
+            "Return new output from the command of a session. Waits up to one second if there is none.");
     public static final Operation<Signal, Named> SIGNAL = Operation.post(
-            "/vms/{vm}/signal", Signal.class, Named.class, "Sends a signal to the command that the VM is there for.");
+            "/vms/{vm}/signal", Signal.class, Named.class, "Send a signal to the VM's main command.");
     public static final Operation<Copy, Part> COPY =
-            Operation.post("/vms/{vm}/copies", Copy.class, Part.class, "Begins to copy a file to or from the guest.");
+            Operation.post("/vms/{vm}/copies", Copy.class, Part.class, "Start copying a file to or from the guest.");
     public static final Operation<Step, Part> STEP =
-            Operation.post("/vms/{vm}/copies/{copy}", Step.class, Part.class, "Goes on with that.");
+            Operation.post("/vms/{vm}/copies/{copy}", Step.class, Part.class, "Transfer the next part of a file copy, or finish or close the copy.");
 
     private Guests() {}
 
     /**
-     * A part of a log.
+     * A part of a VM's serial log.
      *
-     * @param next the offset to ask for next
-     * @param more whether there is more right now
+     * @param next the offset for the next request
+     * @param more whether more output is available now
      */
     public record Log(byte[] data, long next, boolean more) {}
 
     /**
-     * What somebody at a console does.
+     * Input for a VM's console.
      *
-     * @param session any text that no other session has
-     * @param serial whether it is at the serial port even where there is a virtio console
-     * @param columns the terminal's size if it has changed, else 0
+     * @param session a unique session id that the client chooses
+     * @param serial whether to use the serial port even if the VM has a virtio console
+     * @param columns the terminal's width if its size has changed, else 0
      */
     public record Typed(@Needed String session, boolean serial, byte[] input, int columns, int rows) {}
 
     /**
-     * What somebody at a console sees.
+     * Output from a VM's console.
      *
-     * @param taken bytes of the input that were taken; the rest is to be sent again
-     * @param sized whether the console has a size that may be set
+     * @param taken the number of input bytes that were accepted; the client must resend the rest
+     * @param sized whether the console can be resized
      */
     public record Printed(byte[] output, int taken, boolean sized, boolean ended) {}
 
     /**
-     * What is wanted in a guest.
+     * A request to run a command in a guest, or to attach to the VM's main command.
      *
-     * @param session any text that no other session has
-     * @param command the program and its arguments; none to look on at the command that the VM is there for
-     * @param user who it runs as; missing for root
-     * @param columns of its terminal, 0 for pipes
-     * @param stdin whether something will be written to it
-     * @param expected whether the VM is about to be started and may not be there yet
+     * @param session a unique session id that the client chooses
+     * @param command the program and its arguments; empty to attach to the main command
+     * @param user the user to run as; missing for root
+     * @param columns the terminal's width, or 0 to use pipes
+     * @param stdin whether the client will send input
+     * @param expected whether the VM is about to start and may not exist yet
      */
     public record Order(
             @Needed String session,
@@ -84,18 +87,18 @@ public final class Guests {
             boolean expected) {}
 
     /**
-     * What is done to a command.
+     * Input or a control request for a command that runs in a guest.
      *
-     * @param end whether no more input will come
-     * @param signal a signal for it, or 0
-     * @param columns the terminal's size if it has changed, else 0
-     * @param leave whether to be done with it: a command is killed, one that the VM is there for goes on
+     * @param end whether to close standard input
+     * @param signal the signal to send, or 0
+     * @param columns the terminal's width if its size has changed, else 0
+     * @param leave whether to close the session; this kills its command, unless that is the VM's main command
      */
     public record Input(byte[] input, boolean end, int signal, int columns, int rows, boolean leave) {
-        /** No more input comes. */
+        /** Closes standard input. */
         public static final Input END = new Input(null, true, 0, 0, 0, false);
 
-        /** To be done with it. */
+        /** Closes the session. */
         public static final Input LEAVE = new Input(null, false, 0, 0, 0, true);
 
         public static Input of(byte[] bytes) {
@@ -112,31 +115,31 @@ public final class Guests {
     }
 
     /**
-     * A signal.
+     * A signal to send to a VM's main command.
      *
-     * @param signal as people write it: {@code SIGTERM}, {@code term} or {@code 15}
+     * @param signal a name or number: {@code SIGTERM}, {@code term} or {@code 15}
      */
     public record Signal(@Needed String signal) {}
 
     /**
-     * What comes of a command.
+     * The output and state of a command that runs in a guest.
      *
-     * @param errors whether {@code data} is of its error output
-     * @param taken bytes of the input that were taken; the rest is to be sent again
-     * @param code what it returned, once it has ended
-     * @param error why it could not be started, or what broke; else empty
+     * @param errors whether {@code data} is from standard error
+     * @param taken the number of input bytes that were accepted; the client must resend the rest
+     * @param code the exit code, once the command has exited
+     * @param error why the command could not start or the session failed; else empty
      */
     public record Output(
             byte[] data, boolean errors, int taken, boolean started, boolean ended, int code, String error) {}
 
     /**
-     * A file to be copied.
+     * A request to start copying a file to or from a guest.
      *
-     * @param copy any text that no other copy has
-     * @param path of the file in the guest
-     * @param source tells the file from others: a copy of the same that broke off goes on
-     * @param size of a file for the guest
-     * @param modifiedMs when it was changed, milliseconds since 1970
+     * @param copy a unique id that the client chooses
+     * @param path the file's path in the guest
+     * @param source identifies the source file, so that an interrupted copy of it is resumed
+     * @param size the size of a file that is sent to the guest
+     * @param modifiedMs the modification time, in milliseconds of the Unix epoch
      */
     public record Copy(
             @Needed String copy,
@@ -148,19 +151,19 @@ public final class Guests {
             long modifiedMs) {}
 
     /**
-     * What whoever copies wants next.
+     * The next step of a file copy to or from a guest.
      *
      * @param step {@code put}, {@code finish}, {@code get} or {@code leave}
-     * @param offset where {@code data} is in the file, or from where on it is wanted
+     * @param offset the file offset of {@code data}, or the offset to read from
      */
     public record Step(@Needed String step, long offset, byte[] data) {}
 
     /**
-     * A part of a file.
+     * The response to a step of a file copy.
      *
-     * @param offset where {@code data} is, or from where on to send
-     * @param size of the guest's file, once it is known
-     * @param done whether the guest has, or the host has, all of it
+     * @param offset the file offset of {@code data}, or the offset to send from next
+     * @param size the size of the guest's file, once it is known
+     * @param done whether the whole file has been transferred
      */
     public record Part(byte[] data, long offset, long size, int mode, boolean done) {}
 }

@@ -6,84 +6,83 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 
-/** Images of disks, the kernels that they start with, and bases: VMs that were kept at one moment. */
+/** The API operations for disk images, kernels and bases. A base is a saved template of a running VM. */
 public final class Images {
     public static final Operation<Void, Image[]> LIST = Operation.get(
-            "/images", Image[].class, "The images; with ?unused=true those that neither a VM nor a base uses.");
+            "/images", Image[].class, "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.");
     public static final Operation<Void, Inspected> INSPECT =
-            Operation.get("/images/{image}", Inspected.class, "An image, what it was made of, and who uses it.");
+            Operation.get("/images/{image}", Inspected.class, "Return an image with its origin and the VMs and bases that use it.");
     public static final Operation<Named, Named> TAG = Operation.post(
                     "/images/{image}/tags",
                     Named.class,
                     Named.class,
-                    "Gives an image one more name; with ?force=true also that of another image.")
+                    "Add a name to an image. With ?force=true, take the name from another image.")
             .withFlag("force");
     public static final Operation<Import, Imported> IMPORT = Operation.post(
-                    "/images", Import.class, Imported.class, "Imports an image from a file of the node's host.")
+                    "/images", Import.class, Imported.class, "Import an image from a file on the node's host.")
             .asJob();
     public static final Operation<Void, Sought> SEEK = Operation.get(
             "/registries/seek",
             Sought.class,
-            "Which image ?name= means: one that is here, or where it would come from; with &remote=true"
-                    + " names of images that are here count for nothing.");
+            "Resolve the image name in ?name= to a local image, or to the registries that it would be" + " pulled from. With &remote=true, ignore the names of local images.");
     public static final Operation<Pull, Imported> PULL = Operation.post(
-                    "/images/pull", Pull.class, Imported.class, "Imports an image from a registry.")
+                    "/images/pull", Pull.class, Imported.class, "Pull an image from an image registry.")
             .asJob();
     public static final Operation<Push, Pushed> PUSH = Operation.post(
-                    "/images/{image}/push", Push.class, Pushed.class, "Brings an image to a registry.")
+                    "/images/{image}/push", Push.class, Pushed.class, "Push an image to an image registry.")
             .asJob();
     public static final Operation<Void, Archive> ARCHIVE = Operation.post(
                     "/images/{image}/archive",
                     Void.class,
                     Archive.class,
-                    "Writes an image of a container to a file of the node, as docker has it, to be fetched and removed.")
+                    "Write a container image to a Docker archive on the node. The client downloads and removes" + " it through /uploads.")
             .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/images/{image}",
                     Named.class,
-                    "Forgets an image; VMs that were made of it keep their disks. With ?unused=true only if there are none.")
+                    "Remove an image. VMs that were created from it keep their disks. With ?unused=true, fail" + " if the image is in use.")
             .withFlag("unused");
-    public static final Operation<Void, Kernel[]> KERNELS = Operation.get("/kernels", Kernel[].class, "The kernels.");
+    public static final Operation<Void, Kernel[]> KERNELS = Operation.get("/kernels", Kernel[].class, "List all kernels.");
     public static final Operation<KernelImport, Kernel> IMPORT_KERNEL = Operation.post(
                     "/kernels",
                     KernelImport.class,
                     Kernel.class,
-                    "Imports a kernel from a file that the node can read.")
+                    "Import a kernel from a file on the node's host.")
             .asJob();
     public static final Operation<Void, Named> SET_DEFAULT_KERNEL = Operation.post(
-            "/kernels/{kernel}/default", Void.class, Named.class, "Makes a kernel the one of images that name none.");
+            "/kernels/{kernel}/default", Void.class, Named.class, "Set the default kernel, which boots images that do not specify one.");
     public static final Operation<Void, Named> REMOVE_KERNEL = Operation.delete(
                     "/kernels/{kernel}",
                     Named.class,
-                    "Removes a kernel that no image names; with ?force=true the default one, too.")
+                    "Remove a kernel that no image uses. Removing the default kernel requires ?force=true.")
             .withFlag("force");
-    public static final Operation<Void, Base[]> BASES = Operation.get("/bases", Base[].class, "The bases.");
+    public static final Operation<Void, Base[]> BASES = Operation.get("/bases", Base[].class, "List all bases (saved templates of running VMs).");
     public static final Operation<Save, Saved> SAVE_BASE = Operation.post(
-                    "/bases", Save.class, Saved.class, "Keeps a VM's memory, devices and disks once it prints a line.")
+                    "/bases", Save.class, Saved.class, "Save a VM's memory, devices and disks as a base (a template for new VMs) once the guest" + " prints a given line.")
             .asJob();
     public static final Operation<Void, Named> REMOVE_BASE =
-            Operation.delete("/bases/{base}", Named.class, "Forgets a base; VMs that were started from it go on.");
+            Operation.delete("/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.");
 
     private Images() {}
 
     /**
-     * An image.
+     * A disk image that is stored in the cluster.
      *
-     * @param manifest id of its manifest
-     * @param sha256 of the raw disk
-     * @param boot how it starts; missing for a disk and no more
+     * @param manifest the id of its manifest
+     * @param sha256 the hash of the raw disk
+     * @param boot its boot options; missing for a plain data disk
      */
     public record Image(String name, String manifest, long sizeBytes, String sha256, JsonNode boot) {}
 
     /**
-     * An image, and what there is to know of it.
+     * An image with its origin and its users.
      *
-     * @param source the file or the reference that it was made of; missing if an older version made it
-     * @param made when
-     * @param steps in which it was built, the oldest first
+     * @param source the file or registry reference that it came from; missing if an older version imported it
+     * @param made the time of the import
+     * @param steps its build steps, oldest first
      * @param sharing other names of the same disk
-     * @param vms those that use it
-     * @param bases those that use it
+     * @param vms the VMs that use it
+     * @param bases the bases and snapshots that use it
      */
     public record Inspected(
             @JsonUnwrapped Image image,
@@ -95,25 +94,25 @@ public final class Images {
             List<String> bases) {}
 
     /**
-     * A step in which an image of a container was built; what its configuration does not say is missing.
+     * One build step in the history of a container image. Fields that the image does not record are missing.
      *
-     * @param by the command that did it
+     * @param by the command of the step
      */
     public record Step(String made, String by, String comment) {}
 
     /**
-     * An image to be imported.
+     * A request to import an image.
      *
-     * @param path a file or folder on the node's host
-     * @param boot how it is to start, as far as that is to be said
+     * @param path a file or directory on the node's host
+     * @param boot boot options that override those found in the image
      */
     public record Import(@Needed String name, @Needed String path, JsonNode boot) {}
 
     /**
-     * What was imported.
+     * The result of an image import or pull.
      *
-     * @param newChunks those that the cluster had not
-     * @param notes what the user should know, a sentence each
+     * @param newChunks the number of chunks that the cluster did not have before
+     * @param notes messages for the user, one sentence each
      */
     public record Imported(
             String manifest,
@@ -126,21 +125,21 @@ public final class Images {
             List<String> notes) {}
 
     /**
-     * An image that somebody has named as one of a registry.
+     * The result of resolving an image name to a local image or a registry reference.
      *
-     * @param image the image of the cluster that it is, missing if it is not here
-     * @param reference its whole name, with its registry
-     * @param name what it is called here once it is pulled
-     * @param sources the repositories that it would come from, mirrors first
-     * @param told whether the name or a setting of the node says the registry, and not only docker's habits
-     * @param hint what ends a sentence about an image that is not here: the one that was probably meant; may be empty
+     * @param image the matching image in the cluster; missing if there is none
+     * @param reference the full reference, including the registry
+     * @param name the local name that the image gets when it is pulled
+     * @param sources the repositories that it would be pulled from, mirrors first
+     * @param told whether the name or a node setting specifies the registry, as opposed to Docker's default
+     * @param hint a suggestion of a similar name to append to an error message; may be empty
      */
     public record Sought(
             String image, String reference, String name, List<String> sources, boolean told, String hint) {}
 
-    /** A user's login for a registry: a password, or docker's identity token. */
+    /** Credentials for an image registry: a user and password, or a Docker identity token. */
     public record Login(String user, String password, String identityToken) {
-        /** Without what is secret. */
+        /** Omits the password and the token. */
         @Override
         public String toString() {
             return "login of " + user;
@@ -148,45 +147,45 @@ public final class Images {
     }
 
     /**
-     * An image to be pulled.
+     * A request to pull an image from a registry.
      *
-     * @param reference its name, as docker reads it
-     * @param name its name here; missing for one made of the reference
-     * @param plainHttp whether its registry speaks HTTP without TLS
-     * @param logins by the repositories that they are for; used for this request and not kept
-     * @param boot how it is to start, as far as that is to be said
+     * @param reference the image reference, in Docker's syntax
+     * @param name the local name; missing to derive one from the reference
+     * @param plainHttp whether the registry uses HTTP without TLS
+     * @param logins credentials by repository; used for this request and not stored
+     * @param boot boot options that override those found in the image
      */
     public record Pull(
             @Needed String reference, String name, boolean plainHttp, Map<String, Login> logins, JsonNode boot) {}
 
     /**
-     * Where an image is to be pushed.
+     * A request to push an image to a registry.
      *
-     * @param target its name there; missing for where it came from
+     * @param target the reference to push to; missing for the one that the image was pulled from
      */
     public record Push(String target, boolean plainHttp, Map<String, Login> logins) {}
 
     /**
-     * An image in a file.
+     * A Docker archive of an image, ready for download from the node.
      *
-     * @param upload its id, as of a file that was brought to the node
+     * @param upload the id under which {@link Uploads} serves the file
      */
     public record Archive(String upload, long sizeBytes) {}
 
     /**
-     * What was pushed.
+     * The result of pushing an image.
      *
-     * @param digest of its manifest
-     * @param sentBytes what the registry had not
+     * @param digest the digest of its manifest
+     * @param sentBytes the bytes that the registry did not have before
      */
     public record Pushed(String reference, String digest, long sentBytes) {}
 
     /**
-     * A kernel.
+     * A Linux kernel that is stored in the cluster.
      *
-     * @param modulesBytes size of its modules, 0 if it has none
-     * @param origin where it came from
-     * @param isDefault whether images that name none start with it
+     * @param modulesBytes the size of its modules, or 0 if it has none
+     * @param origin the file that it was imported from
+     * @param isDefault whether it boots the images that specify no kernel
      */
     public record Kernel(
             String name,
@@ -199,27 +198,27 @@ public final class Images {
             @JsonProperty("default") boolean isDefault) {}
 
     /**
-     * A kernel to be imported.
+     * A request to import a kernel.
      *
-     * @param name its name; missing for one made of its version
-     * @param modules a folder or a tar of its modules, if it has any
+     * @param name its name; missing to derive one from its version
+     * @param modules a directory or tar file with its modules, if it has any
      */
     public record KernelImport(String name, @Needed String path, String modules) {}
 
     /**
-     * A base.
+     * A base: a saved template of a running VM, from which new VMs start.
      *
-     * @param memory id of the manifest of its memory
+     * @param memory the id of the manifest of its memory
      */
     public record Base(String name, String memory, int memoryMib) {}
 
     /**
-     * A VM to be kept.
+     * A request to save a running VM as a base, a template for new VMs.
      *
-     * @param when the line that its guest prints first
+     * @param when the line that the guest must print before it is saved
      */
     public record Save(@Needed String name, @Needed String vm, @Needed String when) {}
 
-    /** A VM that was kept. */
+    /** The result of saving a VM as a base. */
     public record Saved(String name, int memoryMib, long storedBytes) {}
 }

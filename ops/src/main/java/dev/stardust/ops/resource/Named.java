@@ -1,8 +1,4 @@
 package dev.stardust.ops.resource;
 
-/**
- * The answer of an operation that tells no more than what it was done to.
- *
- * @param name its name
- */
+/** An API response that contains only the name of the object that the operation acted on. */
 public record Named(String name) {}

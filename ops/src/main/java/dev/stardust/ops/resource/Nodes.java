@@ -2,35 +2,35 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 
-/** Nodes, and the cluster that they make. */
+/** The API operations for nodes and cluster membership: status, join, drain and removal. */
 public final class Nodes {
-    public static final Operation<Void, Self> SELF = Operation.get("/node", Self.class, "The node that is asked.");
+    public static final Operation<Void, Self> SELF = Operation.get("/node", Self.class, "Return the identity and state of the node that receives the request.");
     public static final Operation<Void, Memory> MEMORY =
-            Operation.get("/node/memory", Memory.class, "What the node and its VMs take of their host's memory.");
+            Operation.get("/node/memory", Memory.class, "Return the host memory that the node and its VMs use.");
     public static final Operation<Void, Made> INIT = Operation.post(
                     "/cluster/init",
                     Void.class,
                     Made.class,
-                    "Makes a cluster of the node alone; with TLS if it is reached from outside, or by ?secure=true.")
+                    "Create a cluster with this node as its only member. TLS is enabled with ?secure=true, or" + " if the node listens on a non-loopback address without --insecure.")
             .withFlag("secure");
     public static final Operation<Join, Made> JOIN =
-            Operation.post("/cluster/join", Join.class, Made.class, "Joins the cluster of a member.");
+            Operation.post("/cluster/join", Join.class, Made.class, "Join this node to the cluster of an existing member.");
     public static final Operation<Newcomer, Admitted> ADMIT = Operation.post(
-            "/cluster/admit", Newcomer.class, Admitted.class, "Takes a node in; asked by that node itself.");
+            "/cluster/admit", Newcomer.class, Admitted.class, "Add a node to the cluster. Called by the joining node.");
     public static final Operation<Void, Cluster> CLUSTER =
-            Operation.get("/cluster", Cluster.class, "Leader, ring and totals of the cluster.");
+            Operation.get("/cluster", Cluster.class, "Return the cluster's status: leader, replication, and numbers of hosts, VMs and images.");
     public static final Operation<Void, Host[]> HOSTS =
-            Operation.get("/nodes", Host[].class, "The hosts of the cluster.");
+            Operation.get("/nodes", Host[].class, "List the hosts of the cluster.");
 
     public static final Operation<Deadline, Drain> DRAIN = Operation.post(
             "/nodes/{host}/drain",
             Deadline.class,
             Drain.class,
-            "Has a host get no VMs, and those that run there move away.");
+            "Drain a host: place no new VMs on it, and move its running VMs to other hosts.");
     public static final Operation<Void, Drain> DRAINING =
-            Operation.get("/nodes/{host}/drain", Drain.class, "What is still on a host that is drained.");
+            Operation.get("/nodes/{host}/drain", Drain.class, "Return the progress of a drain: the VMs that are still on the host.");
     public static final Operation<Void, Named> READY =
-            Operation.delete("/nodes/{host}/drain", Named.class, "Lets a host get VMs again.");
+            Operation.delete("/nodes/{host}/drain", Named.class, "Cancel the drain of a host, so that VMs can be placed on it again.");
     public static final Operation<Void, Removed> REMOVE = Operation.delete(
                     "/nodes/{host}",
                     Removed.class,
@@ -40,134 +40,138 @@ public final class Nodes {
                     "/cluster/leave",
                     Void.class,
                     Named.class,
-                    "Has the node hand over its chunks and its vote, and end.")
+                    "Remove this node from the cluster and stop it. Its chunks and its Raft vote move to other" + " nodes first.")
             .asJob();
 
-    /** The leader of a cluster that has none, as far as the asked node knows. */
+    /** The value of {@link Cluster#leader} when the responding node knows no leader. */
     public static final String NO_LEADER = "none";
 
     private Nodes() {}
 
-    /** In how many seconds VMs that are still on the host are shut down; missing for never. */
+    /**
+     * The deadline of a drain: the seconds after which VMs that are still on the host are shut down. Missing means
+     * never.
+     */
     public record Deadline(Integer seconds) {}
 
     /**
-     * A host that is drained.
+     * The progress of draining a host.
      *
-     * @param deadline as of ISO 8601; missing if there is none
+     * @param deadline in ISO 8601 format; missing if there is none
      */
     public record Drain(String host, String deadline, List<Leaving> vms) {}
 
     /**
-     * A VM that is still there.
+     * A VM that is still on a host that is being drained.
      *
-     * @param state {@code moving}, {@code queued}, {@code stops}, {@code busy}, {@code stays}, {@code rests} or {@code stuck}
-     * @param to the host that it goes to, or empty
-     * @param reason why it has not moved, or empty
+     * @param state {@code moving}, {@code queued}, {@code stops}, {@code busy}, {@code stays}, {@code rests} or
+     *     {@code stuck}
+     * @param to the target host, or empty
+     * @param reason why the VM has not moved, or empty
      */
     public record Leaving(String name, String state, String to, String reason) {}
 
-    /** A host that was removed, and what was lost with it. */
+    /** A host that was removed, with the VMs and volumes that were lost with it. */
     public record Removed(String name, List<String> vms, List<String> volumes) {}
 
     /**
-     * A host that has still to give copies of its chunks to others.
+     * The progress of a host that has not finished replicating its chunks to other hosts.
      *
-     * @param problem why it does not get on, or empty
+     * @param problem why replication is stalled, or empty
      */
     public record Copying(String host, int percent, String problem) {}
 
     /**
-     * How many chunks only one living host has.
+     * The number of chunks that have only one replica on a live host.
      *
-     * @param uncounted hosts whose chunks are not in that: they still count, or are of an older version
+     * @param uncounted hosts that are not included, because they are still counting or run an older version
      */
     public record SingleCopies(long chunks, List<String> uncounted) {}
 
     /**
-     * A host on its way to TLS.
+     * A host that has not completed the switch to TLS.
      *
      * @param stage {@code plain}, {@code accepts} or {@code speaks}
      */
     public record Switching(String host, String stage) {}
 
     /**
-     * A node.
+     * The identity and state of the node that received the request.
      *
      * @param state {@code standby}, {@code starting} or {@code member}
-     * @param cluster UUID of its cluster, or empty
-     * @param hypervisors what runs guests there, once it is a member
+     * @param cluster the UUID of its cluster, or empty
+     * @param hypervisors the hypervisors of its host; missing until it is a member
      */
     public record Self(
             String id, String name, String state, String cluster, String address, long pid, Hypervisors hypervisors) {}
 
     /**
-     * What runs guests on a host.
+     * The hypervisors that are available on a host.
      *
-     * @param linux what runs Linux: {@code kvm}, {@code qemu} or {@code none}
+     * @param linux the hypervisor for Linux guests: {@code kvm}, {@code qemu} or {@code none}
      */
     public record Hypervisors(Kvm kvm, Qemu qemu, String linux) {}
 
     /**
-     * The host's KVM.
+     * The state of KVM on a host.
      *
-     * @param why why it is not usable, or what is
+     * @param why why KVM is unusable, or what it supports
      */
     public record Kvm(boolean usable, boolean linux, String why) {}
 
     /**
-     * The host's QEMU.
+     * The state of QEMU on a host.
      *
-     * @param accelerator what it runs guests' code on
+     * @param accelerator QEMU's accelerator, such as {@code kvm} or {@code tcg}
      */
     public record Qemu(boolean usable, String accelerator, String why) {}
 
-    /** Memory by owner, in bytes. */
+    /** The host memory that guests, hypervisors, workers and the node use, in bytes. */
     public record Memory(long guestBytes, long hypervisorBytes, long workerBytes, long nodeBytes) {}
 
     /**
-     * A cluster that a node is in now.
+     * The result of creating or joining a cluster.
      *
-     * @param address of the node's API
+     * @param address the address of the node's API
      */
     public record Made(String uuid, String address) {}
 
     /**
-     * Which cluster to join.
+     * A request to join a cluster.
      *
      * @param member host:port of the API of one of its nodes
-     * @param token a join token, if it speaks TLS
+     * @param token a join token, if the cluster uses TLS
      */
     public record Join(@Needed String member, String token) {
-        /** One that speaks plain text. */
+        /** Creates a request to join a cluster without TLS. */
         public Join(String member) {
             this(member, null);
         }
     }
 
     /**
-     * A node that joins.
+     * The request with which a joining node asks a member to add it to the cluster.
      *
-     * @param raft host:port of its registry
+     * @param raft host:port of its Raft server
      */
     public record Newcomer(String host, String name, String raft) {}
 
     /**
-     * What it is to the registry.
+     * The Raft role that a joining node was given.
      *
      * @param role {@code voter} or {@code listener}
      */
     public record Admitted(String role) {}
 
     /**
-     * A cluster.
+     * The status of a cluster, as {@code cluster status} shows it.
      *
-     * @param chunks on the node that is asked
-     * @param storedBytes likewise
-     * @param copying empty when all living hosts have given out their copies
-     * @param full names of the hosts whose disk is full
-     * @param tls whether the node that is asked has an authority
-     * @param switching hosts that still take plain text, of a cluster that is half switched to TLS; else missing
+     * @param chunks the number of chunks on the responding node
+     * @param storedBytes the size of those chunks
+     * @param copying the live hosts that have not finished replicating their chunks
+     * @param full the names of the hosts whose disk is full
+     * @param tls whether the responding node has the cluster's certificate authority
+     * @param switching the hosts that still accept plain text during a switch to TLS; else missing
      */
     public record Cluster(
             String uuid,
@@ -186,7 +190,7 @@ public final class Nodes {
             SingleCopies singleCopies,
             List<String> full,
             List<Switching> switching) {
-        /** As a version tells it that knows of no full disks, and switches all hosts to TLS at once. */
+        /** Creates the response of a version that reports neither full disks nor TLS stages. */
         public Cluster(
                 String uuid,
                 String leader,
@@ -220,7 +224,7 @@ public final class Nodes {
                     null,
                     null);
         }
-        /** As a version tells it that counts no copies. */
+        /** Creates the response of a version that does not count replicas. */
         public Cluster(
                 String uuid,
                 String leader,
@@ -252,7 +256,7 @@ public final class Nodes {
                     null);
         }
 
-        /** As an older version tells it. */
+        /** Creates the response of a version that reports neither replication nor TLS. */
         public Cluster(
                 String uuid,
                 String leader,
@@ -283,11 +287,12 @@ public final class Nodes {
     }
 
     /**
-     * A host.
+     * One row in the list of a cluster's hosts.
      *
-     * @param state {@code alive}, {@code stopped} or {@code dead}; {@code joining} or {@code incomplete} for a node that is not a full member
-     * @param role {@code leader}, {@code voter} or {@code listener} of the registry; {@code none} early in a join
-     * @param reason why it is not alive or takes no VMs, or empty
+     * @param state {@code alive}, {@code stopped} or {@code dead}; {@code joining} or {@code incomplete} for a node
+     *     that is not a full member
+     * @param role the Raft role: {@code leader}, {@code voter} or {@code listener}; {@code none} early in a join
+     * @param reason why the host is not alive or accepts no VMs, or empty
      */
     public record Host(
             String id,

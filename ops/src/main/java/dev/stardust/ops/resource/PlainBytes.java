@@ -9,24 +9,24 @@ import java.lang.reflect.RecordComponent;
 import java.util.Optional;
 
 /**
- * Requests and answers that carry bytes may have these as their body, as they are, and all else as JSON in a header. Base64 within JSON
- * costs more than everything else on the way of a large file.
+ * The binary encoding of an API request or response: the body holds the raw bytes, and a header holds the other fields
+ * as JSON. It avoids base64, which would be the largest cost in transferring a big file.
  *
- * @param rest that JSON
+ * @param rest the other fields, as JSON
  */
 public record PlainBytes(byte[] bytes, String rest) {
-    /** The media type of such a body. */
+    /** The media type of a binary body. */
     public static final String TYPE = "application/octet-stream";
 
-    /** The header with the rest. */
+    /** The header that holds the other fields. */
     public static final String HEADER = "Stardust-Rest";
 
-    /** What fits into a header for sure. */
+    /** A length that safely fits in a header. */
     private static final int MAX_REST = 4 << 10;
 
     private static final ObjectWriter ASCII = Api.JSON.writer().with(JsonWriteFeature.ESCAPE_NON_ASCII);
 
-    /** Takes a record apart; empty if it has no bytes, or too much else. */
+    /** Encodes a record. Returns empty if it has no byte array, or if its other fields do not fit in a header. */
     public static Optional<PlainBytes> of(Object record) {
         String field = fieldOf(record.getClass());
         if (field == null) {
@@ -44,14 +44,14 @@ public record PlainBytes(byte[] bytes, String rest) {
         }
     }
 
-    /** The JSON of a record of that type, with its bytes in place. */
+    /** Returns the JSON of a record of the given type, with the bytes in their field. */
     public JsonNode joined(Class<?> type) throws JsonProcessingException {
         JsonNode tree = Api.JSON.readTree(rest);
         String field = fieldOf(type);
         return tree instanceof ObjectNode object && field != null ? object.put(field, bytes) : tree;
     }
 
-    /** The name of the field with the bytes that a record has; null if there is none. */
+    /** Returns the name of a record's byte-array field, or null if it has none. */
     public static String fieldOf(Class<?> type) {
         if (type.isRecord()) {
             for (RecordComponent field : type.getRecordComponents()) {

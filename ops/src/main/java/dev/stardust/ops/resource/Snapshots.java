@@ -4,50 +4,50 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** VMs as they were at one moment, to go back to or to start others from. */
+/** The API operations for VM snapshots: create, restore, clone, compare and remove. */
 public final class Snapshots {
     public static final Operation<Void, Snapshot[]> LIST =
-            Operation.get("/snapshots", Snapshot[].class, "The snapshots, the oldest first.");
+            Operation.get("/snapshots", Snapshot[].class, "List all snapshots, oldest first.");
     public static final Operation<Void, Inspected> INSPECT =
-            Operation.get("/snapshots/{snapshot}", Inspected.class, "A snapshot, and what its VM is made of.");
+            Operation.get("/snapshots/{snapshot}", Inspected.class, "Return a snapshot with the configuration of its VM.");
     public static final Operation<Create, Snapshot> CREATE = Operation.post(
                     "/vms/{vm}/snapshots",
                     Create.class,
                     Snapshot.class,
-                    "Keeps a running VM's memory, devices and disks as they are now; it runs on.")
+                    "Create a snapshot of a VM's memory, devices and disks. A running VM keeps running.")
             .asJob();
     public static final Operation<Restore, Restored> RESTORE = Operation.post(
                     "/vms/{vm}/restore",
                     Restore.class,
                     Restored.class,
-                    "Takes a VM back to a snapshot of it, once its present state is kept as another.")
+                    "Restore a VM to one of its snapshots. Its current state is first saved as another" + " snapshot, unless 'forget' is true.")
             .asJob();
     public static final Operation<Reset, Restored> RESET = Operation.post(
                     "/vms/{vm}/reset",
                     Reset.class,
                     Restored.class,
-                    "Lets a VM begin as it was made, once its present state is kept as a snapshot.")
+                    "Reset a VM to the state in which it was created. Its current state is first saved as a" + " snapshot, unless 'forget' is true.")
             .asJob();
     public static final Operation<Clone, Deployments.Plan> CLONE = Operation.post(
                     "/clones",
                     Clone.class,
                     Deployments.Plan.class,
-                    "Starts VMs that go on from the same moment as another, or as a snapshot.")
+                    "Start clones of a VM or snapshot. All clones continue from the same saved state.")
             .asJob();
     public static final Operation<Compared, Diff> DIFF = Operation.post(
-                    "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "What has changed since a snapshot.")
+                    "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "Compare a snapshot with another snapshot or with its VM's current disks.")
             .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/snapshots/{snapshot}",
                     Named.class,
-                    "Removes a snapshot that is not protected; with ?force=true also one that a VM would fail over from.")
+                    "Remove an unprotected snapshot. A snapshot that a VM needs for failover requires ?force=true.")
             .withFlag("force");
 
     public static final Operation<Void, Named> PROTECT = Operation.post(
-            "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protects a snapshot from removal.");
+            "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protect a snapshot from removal.");
 
     public static final Operation<Void, Named> UNPROTECT = Operation.post(
-            "/snapshots/{snapshot}/unprotect", Void.class, Named.class, "Allows a snapshot to be removed again.");
+            "/snapshots/{snapshot}/unprotect", Void.class, Named.class, "Allow a protected snapshot to be removed again.");
 
     /** The note of a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";
@@ -67,15 +67,15 @@ public final class Snapshots {
     private Snapshots() {}
 
     /**
-     * A snapshot.
+     * A snapshot of a VM, as the API lists it.
      *
-     * @param made when
-     * @param message what its owner notes of it, or missing
-     * @param parent the snapshot of the same VM that came before it, or missing
-     * @param memoryMib 0 for the disks alone of a VM at rest
-     * @param ownBytes what the cluster had not before
-     * @param pausedUs how long the guest stood still for it
-     * @param part memory or device if it holds that alone, else missing
+     * @param made the creation time
+     * @param message the user's description, or missing
+     * @param parent the preceding snapshot of the same VM, or missing
+     * @param memoryMib the size of the saved memory; 0 if the snapshot has none
+     * @param ownBytes the bytes that the snapshot added to the cluster
+     * @param pausedUs how long the guest was paused for the snapshot
+     * @param part {@code memory} or {@code device} if it holds only that part; else missing
      * @param vmId the id of its VM; missing if that VM has none
      * @param notes any of protected, failover, automatic, unflushed and earlier VM
      */
@@ -109,7 +109,7 @@ public final class Snapshots {
             this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, part, null, List.of());
         }
 
-        /** One with disks. */
+        /** A snapshot that includes disks. */
         public Snapshot(
                 String name,
                 String vm,
@@ -124,48 +124,49 @@ public final class Snapshots {
     }
 
     /**
-     * A snapshot and its VM.
+     * A snapshot with the configuration of its VM.
      *
-     * @param state id of the state of its processors and devices, or missing
-     * @param devices of types memory and device: what the devices told of themselves
+     * @param state the id of the saved CPU and device state, or missing
+     * @param devices the device reports, for the snapshot types memory and device
      */
     public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of, String state, JsonNode devices) {
-        /** Without these. */
+        /** Creates the details without CPU and device state. */
         public Inspected(Snapshot snapshot, Vms.Made of) {
             this(snapshot, of, null, null);
         }
     }
 
     /**
-     * A snapshot to be made.
+     * A request to create a snapshot of a VM.
      *
-     * @param name its name; missing for the VM's with a number
-     * @param quiesce whether the guest writes all to its disks first, and none of its programs writes meanwhile
-     * @param type incremental, also if missing; full, which has no parent; disk, memory or device for that part alone
-     * @param level of zstd for what is new to the cluster; missing for its host's own
+     * @param name the snapshot's name; missing for the VM's name plus a number
+     * @param quiesce whether the guest first flushes its disks and blocks writes during the snapshot
+     * @param type incremental (the default); full, which has no parent; or disk, memory or device for only that
+     *     part
+     * @param level the zstd level for new chunks; missing for the host's setting
      */
     public record Create(String name, String message, boolean quiesce, String type, Integer level) {}
 
     /**
-     * Where a VM is to go back to.
+     * A request to restore a VM to a snapshot.
      *
-     * @param forget whether its present state is not kept
+     * @param forget whether to discard the current state instead of saving it as a snapshot
      */
     public record Restore(@Needed String snapshot, boolean forget) {}
 
     /**
-     * A VM that is to begin as it was made.
+     * A request to reset a VM to the state in which it was created.
      *
-     * @param forget whether its present state is not kept
+     * @param forget whether to discard the current state instead of saving it as a snapshot
      */
     public record Reset(boolean forget) {}
 
     /**
-     * A VM that went back.
+     * The result of restoring or resetting a VM.
      *
-     * @param snapshot where to; missing for how it was made
-     * @param kept the snapshot of how it was before, or missing
-     * @param booted why it has booted from its disks as they were instead, or missing
+     * @param snapshot the restored snapshot; missing after a reset
+     * @param kept the snapshot that holds the VM's previous state, or missing
+     * @param booted why the VM was rebooted from its current disks instead of restored, or missing
      * @param earlierVm true if the snapshot belongs to an earlier VM of the same name; else missing
      */
     public record Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm) {
@@ -174,45 +175,45 @@ public final class Snapshots {
             this(vm, snapshot, kept, booted, null);
         }
 
-        /** One that is as it was then. */
+        /** A VM that was restored without falling back to a reboot. */
         public Restored(String vm, String snapshot, String kept) {
             this(vm, snapshot, kept, null);
         }
     }
 
     /**
-     * VMs to be made.
+     * A request to clone a VM or snapshot.
      *
-     * @param of a VM that runs, or a snapshot
-     * @param names of the new VMs
-     * @param host where they are to run; missing for the scheduler's choice
+     * @param of the name of the VM or snapshot
+     * @param names the names of the new VMs
+     * @param host the host to run them on; missing to let the scheduler choose
      */
     public record Clone(@Needed String of, @Needed List<String> names, String host) {}
 
     /**
-     * What a snapshot is compared with.
+     * A request to compare a snapshot with a later state.
      *
-     * @param with another snapshot; missing for the disks of its VM as they are now
+     * @param with another snapshot; missing for the current disks of its VM
      */
     public record Compared(String with) {}
 
-    /** What has changed. */
+    /** The differences between two states of a VM, for its memory and for each disk and volume. */
     public record Diff(List<PartDiff> parts) {}
 
     /**
-     * The memory, a disk or a volume.
+     * The differences in one part of a VM: its memory, a disk or a volume.
      *
-     * @param changedBytes of the chunks that came, or of those that went if that is more
-     * @param files the first 10,000 that changed, by their paths
-     * @param notes what is left out
+     * @param changedBytes the size of the added chunks or of the removed chunks, whichever is larger
+     * @param files the first 10,000 changed files, sorted by path
+     * @param notes what was not compared
      */
     public record PartDiff(String name, long changedBytes, List<FileDiff> files, List<String> notes) {}
 
     /**
-     * A file that changed; the path of a folder ends with a slash.
+     * A file that differs between two states of a disk. A directory's path ends with a slash.
      *
-     * @param bytesBefore missing if it was added
-     * @param bytesAfter missing if it was deleted
+     * @param bytesBefore missing if the file was added
+     * @param bytesAfter missing if the file was deleted
      */
     public record FileDiff(String path, Long bytesBefore, Long bytesAfter) {}
 }

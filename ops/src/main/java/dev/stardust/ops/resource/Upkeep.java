@@ -3,56 +3,59 @@ package dev.stardust.ops.resource;
 import java.util.List;
 import java.util.Map;
 
-/** What the cluster does by itself, and tells of that. */
+/**
+ * The API operations for cluster maintenance: events, placement explanations, rebalancing, garbage collection, settings
+ * and host labels.
+ */
 public final class Upkeep {
     public static final Operation<Void, Events> EVENTS = Operation.get(
             "/events",
             Events.class,
-            "The latest events of each living host; ?name= those of one VM, deployment or host, ?after=CURSOR those since, and of 'all' the oldest.");
+            "Return the latest events of all live hosts. Use ?name= to select one VM, deployment or" + " host, ?after=CURSOR for newer events, and ?after=all to start at the oldest.");
     public static final Operation<Void, Explanation> EXPLAIN =
-            Operation.get("/vms/{vm}/explanation", Explanation.class, "Why a VM is where it is, or why it waits.");
+            Operation.get("/vms/{vm}/explanation", Explanation.class, "Explain why a VM is on its host, or why it is waiting.");
     public static final Operation<Void, Balance> BALANCE = Operation.get(
             "/rebalance",
             Balance.class,
-            "The moves that would balance the cluster; with ?force=true also those that break connections.");
+            "List the migrations that would balance the cluster. With ?force=true, include those that" + " break network connections.");
     public static final Operation<Void, Balance> REBALANCE = Operation.post(
-                    "/rebalance", Void.class, Balance.class, "Makes those moves, one after the other.")
+                    "/rebalance", Void.class, Balance.class, "Rebalance the cluster by running the migrations of GET /rebalance, one at a time.")
             .withFlag("force")
             .asJob();
     public static final Operation<Void, Freed> PRUNE = Operation.post(
                     "/prune",
                     Void.class,
                     Freed.class,
-                    "Gives back the space of chunks that nothing needs; ?boots=true forgets the saved boots first.")
+                    "Run garbage collection to free the space of unused chunks. With ?boots=true, delete all" + " cached boots first.")
             .withFlag("boots")
             .asJob();
     public static final Operation<Void, Setting[]> SETTINGS =
-            Operation.get("/settings", Setting[].class, "The settings of the cluster.");
+            Operation.get("/settings", Setting[].class, "List the cluster settings.");
     public static final Operation<Value, Setting> SET =
-            Operation.post("/settings/{setting}", Value.class, Setting.class, "Sets one.");
+            Operation.post("/settings/{setting}", Value.class, Setting.class, "Change a cluster setting.");
     public static final Operation<Labels, Labels> LABEL = Operation.post(
             "/nodes/{host}/labels",
             Labels.class,
             Labels.class,
-            "Gives a host labels, and takes those without a text away; answers with all that it has.");
+            "Set labels on a host and return all its labels. An empty value removes a label.");
 
     private Upkeep() {}
 
     /**
-     * Events, the oldest first.
+     * A page of cluster events, oldest first.
      *
-     * @param cursor what to ask after next
-     * @param more whether there are more already
-     * @param silent hosts whose events are missing
+     * @param cursor the value of {@code after} for the next request
+     * @param more whether more events are available now
+     * @param silent the hosts whose events could not be fetched
      */
     public record Events(List<Event> events, String cursor, boolean more, List<String> silent) {}
 
     /**
-     * One.
+     * One entry in a host's event log.
      *
-     * @param time as of ISO 8601, by the clock of its host
+     * @param time in ISO 8601 format, by the clock of that host
      * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
-     * @param by who asked: the user that the client names, and its address; or empty
+     * @param by the user name that the client sent, and the client's address; or empty
      * @param vmId the id of the VM that the event is about; missing if unknown
      * @param earlierVm true if the event is about a removed VM whose name another VM has now; else missing
      */
@@ -72,11 +75,11 @@ public final class Upkeep {
     }
 
     /**
-     * Of a VM, in words.
+     * A readable explanation of a VM's placement and of its restart, failover and rebalancing behaviour.
      *
-     * @param where why it is on its host
-     * @param death what becomes of it when that dies
-     * @param hosts whether each of the others could take it
+     * @param where why the VM is on its host
+     * @param death what happens to the VM if its host dies
+     * @param hosts whether each other host could run the VM
      */
     public record Explanation(
             String name,
@@ -89,39 +92,39 @@ public final class Upkeep {
             Map<String, String> hosts) {}
 
     /**
-     * Moves.
+     * The migrations that rebalance the cluster, either planned or done.
      *
-     * @param automatic whether the cluster makes them by itself
-     * @param staying why other VMs of hosts that should give some away do not move
+     * @param automatic whether automatic rebalancing is enabled
+     * @param staying why other VMs on overloaded hosts are not moved
      */
     public record Balance(boolean automatic, List<Shift> moves, Map<String, String> staying) {}
 
     /**
-     * One.
+     * One migration of a rebalancing plan.
      *
-     * @param bytes about how many are the VM's own
-     * @param failure why it was not made; missing if it was, or is only planned
+     * @param bytes the estimated size of the data that the VM shares with no other VM
+     * @param failure why the migration failed; missing if it succeeded or is only planned
      */
     public record Shift(String name, String from, String to, long bytes, String why, String failure) {}
 
-    /** Bytes, by the names of hosts. */
+    /** The bytes that garbage collection freed, by host name. */
     public record Freed(Map<String, Long> bytes) {}
 
     /**
-     * A setting.
+     * A cluster setting and its value.
      *
-     * @param warning what whoever has just set it has to know, or missing
+     * @param warning a warning for the user who has just changed it, or missing
      */
     public record Setting(String name, String value, String warning) {
-        /** One without a warning. */
+        /** Creates a setting without a warning. */
         public Setting(String name, String value) {
             this(name, value, null);
         }
     }
 
-    /** What it is to be. */
+    /** The new value of a cluster setting. */
     public record Value(@Needed String value) {}
 
-    /** Of a host. */
+    /** The labels of a host. */
     public record Labels(Map<String, String> labels) {}
 }

@@ -1,48 +1,51 @@
 package dev.stardust.ops.resource;
 
-/** Files that are brought to a node which cannot read them itself, to be imported there. */
+/**
+ * The API operations for resumable file uploads. A client uploads a file for import when the node cannot read the file
+ * directly.
+ */
 public final class Uploads {
     public static final Operation<File, State> BEGIN = Operation.post(
             "/uploads",
             File.class,
             State.class,
-            "Begins to bring a file to the node, or goes on; if the node can read it by its path, there is nothing to send.");
+            "Start or resume the upload of a file. No upload is needed if the node can read the same" + " file at its path.");
     public static final Operation<byte[], State> PUT = Operation.post(
                     "/uploads/{upload}/parts",
                     byte[].class,
                     State.class,
-                    "Takes up to 4 MiB that begin at ?offset=N, one part after the other; what is left out is zero.")
+                    "Upload up to 4 MiB at ?offset=N. Send parts in ascending order; skipped ranges read as zeros.")
             .withParameter("offset", long.class);
     public static final Operation<Void, Part> GET = Operation.get(
-            "/uploads/{upload}/parts", Part.class, "Up to 1 MiB that begin at ?offset=N; nothing at the end.");
+            "/uploads/{upload}/parts", Part.class, "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.");
     public static final Operation<Void, State> END = Operation.post(
-                    "/uploads/{upload}/end", Void.class, State.class, "The file is all there, and has ?size=N bytes.")
+                    "/uploads/{upload}/end", Void.class, State.class, "Complete an upload, and set the file's size to ?size=N bytes.")
             .withParameter("size", long.class);
     public static final Operation<Void, Named> REMOVE =
-            Operation.delete("/uploads/{upload}", Named.class, "Forgets a file that was brought.");
+            Operation.delete("/uploads/{upload}", Named.class, "Delete an uploaded file from the node.");
 
     private Uploads() {}
 
     /**
-     * A file that is to be read by a node.
+     * A request to start or resume the upload of a file.
      *
-     * @param file its name, without folders
-     * @param path where it lies on the machine that has it; missing if it lies nowhere
-     * @param mark what tells it from others ({@link FileMark}): the same path with the same mark goes on where it was
-     * @param image the name that is to be given to an image of it; refused at once if there is one
-     * @param dataBytes how much is to be sent if all of it is, 0 if that is not known
+     * @param file the file name, without directories
+     * @param path the file's path on the client; missing if it has none
+     * @param mark its {@link FileMark}; an upload with the same path and mark is resumed
+     * @param image the name that the imported image will get; the request fails at once if it is taken
+     * @param dataBytes the total number of bytes to send, or 0 if unknown
      */
     public record File(@Needed String file, String path, @Needed String mark, String image, long dataBytes) {}
 
-    /** A part of a file. */
+    /** A part of a file that is downloaded from a node. */
     public record Part(byte[] data) {}
 
     /**
-     * How far it is.
+     * The progress of a file upload.
      *
-     * @param upload its id; missing if nothing is to be sent
-     * @param offset from where on it is to be sent
-     * @param path what to import: a path on the node's host
+     * @param upload the upload's id; missing if no upload is needed
+     * @param offset the offset to send from next
+     * @param path the path on the node's host to import from
      */
     public record State(String upload, long offset, String path) {}
 }

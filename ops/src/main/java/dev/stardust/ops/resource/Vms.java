@@ -6,41 +6,41 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 
-/** VMs, wherever in the cluster they are. */
+/** The API operations for VMs. Any node accepts them for a VM on any host. */
 public final class Vms {
-    public static final Operation<Void, Vm[]> LIST = Operation.get("/vms", Vm[].class, "The VMs.");
+    public static final Operation<Void, Vm[]> LIST = Operation.get("/vms", Vm[].class, "List all VMs.");
     public static final Operation<JsonNode, Deployments.Plan> RUN = Operation.post(
                     "/vms",
                     JsonNode.class,
                     Deployments.Plan.class,
-                    "Starts one VM: fields as of a VM in a deployment file, 'host', and 'remove' for one that goes when it has ended.")
+                    "Create and start one VM. The body has the fields of a VM in a deployment file, plus 'host'" + " to choose the host and 'remove' to remove the VM when it exits.")
             .asJob();
     public static final Operation<Void, Details> GET =
-            Operation.get("/vms/{vm}", Details.class, "One VM, with what it is made of.");
+            Operation.get("/vms/{vm}", Details.class, "Return a VM's state and configuration.");
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/vms/{vm}",
                     Named.class,
-                    "Removes a VM; with ?force=true one that runs, or whose host is dead, too.")
+                    "Remove a VM. A VM that is running or whose host is dead requires ?force=true.")
             .withFlag("force");
     public static final Operation<Void, Device[]> DEVICES =
-            Operation.get("/vms/{vm}/devices", Device[].class, "Faults and figures of the devices of a VM that runs.");
-    public static final Operation<Void, Named> START = act("start", "Starts a VM that is at rest.");
-    public static final Operation<Void, Named> STOP = act("stop", "Ends a VM at once.");
+            Operation.get("/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.");
+    public static final Operation<Void, Named> START = act("start", "Start a VM that is not running.");
+    public static final Operation<Void, Named> STOP = act("stop", "Stop a VM immediately, without a guest shutdown.");
     public static final Operation<Void, Named> SHUT_DOWN = act(
                     "shut-down",
-                    "Asks the agent in the guest to shut it down; its command may take ?time=SECONDS to end.")
+                    "Shut a VM down through its guest agent. The main command gets ?time=SECONDS to exit.")
             .withParameter(Vms.TIME, int.class);
-    public static final Operation<Void, Named> POWER_BUTTON = act("power-button", "Asks the guest to shut down.");
+    public static final Operation<Void, Named> POWER_BUTTON = act("power-button", "Press the VM's power button, which asks the guest to shut down.");
     public static final Operation<Balloon, Ballooned> BALLOON = Operation.post(
-            "/vms/{vm}/balloon", Balloon.class, Ballooned.class, "Asks the guest to give so much memory up in all.");
+            "/vms/{vm}/balloon", Balloon.class, Ballooned.class, "Set the size of a VM's memory balloon: the total memory that the guest is asked to return" + " to the host.");
     public static final Operation<Migrate, Migration> MIGRATE = Operation.post(
-                    "/vms/{vm}/migrate", Migrate.class, Migration.class, "Moves a VM to another host while it runs.")
+                    "/vms/{vm}/migrate", Migrate.class, Migration.class, "Live-migrate a VM to another host.")
             .asJob();
 
     public static final Operation<Void, Named> CANCEL_MIGRATION = Operation.delete(
-            "/vms/{vm}/migrate", Named.class, "Calls a migration off; answers once the VM is known to stay.");
+            "/vms/{vm}/migrate", Named.class, "Cancel a VM's migration. Responds once the VM is known to stay on its source host.");
 
-    /** A word of {@link #SHUT_DOWN}. */
+    /** The query parameter of {@link #SHUT_DOWN} that sets the grace period in seconds. */
     public static final String TIME = "time";
 
     private Vms() {}
@@ -50,19 +50,19 @@ public final class Vms {
     }
 
     /**
-     * A VM.
+     * The state of a VM, as the API lists it.
      *
-     * @param uptimeMs since when it is in its state, as its host tells; missing if that tells nothing
-     * @param worker id of the process that holds it
-     * @param hypervisor what runs it, like {@code qemu/tcg}
-     * @param ready whether the agent in its guest answers
-     * @param health what its health check says, or empty
-     * @param exitCode what the command returned that it is there for
-     * @param reason why it is in its state, or empty
-     * @param epoch counts its places
-     * @param labels what its owner notes of it; missing if that is nothing
-     * @param restart its policy; missing for never
-     * @param restarts how often in a row that has started it; likewise
+     * @param uptimeMs the time in its current state; missing if its host did not report the VM
+     * @param worker the id of the worker process that runs it
+     * @param hypervisor its hypervisor, such as {@code qemu/tcg}
+     * @param ready whether its guest agent responds
+     * @param health the result of its health check, or empty
+     * @param exitCode the exit code of its main command
+     * @param reason why it is in this state, or empty
+     * @param epoch its placement epoch, which increases with each new placement
+     * @param labels its labels; missing if it has none
+     * @param restart its restart policy; missing for never
+     * @param restarts the number of consecutive restarts by that policy; missing without a policy
      */
     public record Vm(
             String name,
@@ -83,7 +83,7 @@ public final class Vms {
             Map<String, String> labels,
             String restart,
             Integer restarts) {
-        /** One without a restart policy. */
+        /** Creates a VM without a restart policy. */
         public Vm(
                 String name,
                 Long uptimeMs,
@@ -124,13 +124,15 @@ public final class Vms {
     }
 
     /**
-     * A VM and what it is made of, in one object.
+     * A VM's state and configuration, flattened into one JSON object.
      *
-     * @param remove true if it is removed once it has ended; else missing
-     * @param id tells the VM from earlier VMs of its name; missing if an older version created the VM
-     * @param revision the revision of its deployment that it runs; missing without a deployment, or if that is unknown
+     * @param remove true if the VM is removed when it exits; else missing
+     * @param id distinguishes the VM from earlier VMs of its name; missing if an older version created the VM
+     * @param revision the revision of its deployment that it runs; missing without a deployment, or if that is
+     *     unknown
      * @param upToDate whether it runs the revision that its deployment wants; missing without a deployment
-     * @param outdated the fields in which it differs from the revision that it boots next; missing if there are none
+     * @param outdated the fields in which it differs from the revision that it boots next; missing if there are
+     *     none
      */
     public record Details(
             @JsonUnwrapped Vm vm,
@@ -145,21 +147,21 @@ public final class Vms {
             this(vm, made, remove, null, null, null, null);
         }
 
-        /** Of one that stays. */
+        /** Details of a VM that is not removed when it exits. */
         public Details(Vm vm, Made made) {
             this(vm, made, null);
         }
     }
 
     /**
-     * What a VM is made of.
+     * The configuration of a VM.
      *
-     * @param command what runs in it, if it is there for a command
-     * @param tty whether that has a terminal
-     * @param stdin whether it is given input
-     * @param stopTimeoutS how long it may take to end when the VM is stopped
-     * @param base the base that it started from, or empty
-     * @param ports those of its host that lead to its guest
+     * @param command its main command, if it has one
+     * @param tty whether the main command has a terminal
+     * @param stdin whether the main command's standard input is open
+     * @param stopTimeoutS how long the main command may take to exit when the VM is stopped
+     * @param base the base that the VM started from, or empty
+     * @param ports the host ports that are forwarded to the guest
      */
     public record Made(
             String kernel,
@@ -177,9 +179,9 @@ public final class Vms {
             List<Port> ports) {}
 
     /**
-     * A port of a VM's host that leads to one of its guest.
+     * A host port that is forwarded to a port of a VM's guest.
      *
-     * @param address where on the host
+     * @param address the host address to listen on
      * @param protocol tcp or udp
      */
     public record Port(String address, int hostPort, int guestPort, String protocol) {}
@@ -187,70 +189,70 @@ public final class Vms {
     /**
      * A disk of a VM.
      *
-     * @param image name of the image that it began as, if there still is one
+     * @param image the name of the image that the disk was created from, if that image still exists
      */
     public record Disk(String image, String manifest, boolean readOnly) {}
 
     /**
-     * A volume of a VM, or a folder of its host, and where its guest has it.
+     * A volume or host directory that is mounted in a guest.
      *
-     * @param name the volume's, or null
-     * @param folder the host's, or null
+     * @param name the volume's name, or null
+     * @param folder the host directory, or null
      */
     public record Mount(String name, String folder, String path, boolean readOnly) {}
 
     /**
-     * A device as of one moment.
+     * The current state of a VM's virtual device.
      *
-     * @param stopped whether it does nothing until its driver resets it
-     * @param faults how often its driver broke the rules
+     * @param stopped whether the device is halted until its driver resets it
+     * @param faults the number of protocol violations by the guest's driver
      */
     public record Device(String name, boolean stopped, long faults, String lastFault, Metrics metrics) {}
 
-    /** What it counted, by name. */
+    /** The metrics of a virtual device, by name. */
     public record Metrics(Map<String, Long> counters, Map<String, Long> gauges, JsonNode latencies) {}
 
     /**
-     * How much memory a guest is to give up.
+     * A request to resize a VM's memory balloon, the memory that the guest returns to the host.
      *
-     * @param target as people write it, for example 64MiB
+     * @param target a size such as 64MiB
      */
     public record Balloon(@Needed String target) {}
 
-    /** How much it is asked for. */
+    /** The balloon size that was requested from a guest. */
     public record Ballooned(String name, long targetMib) {}
 
     /**
-     * Where a VM is to go.
+     * A request to live-migrate a VM.
      *
-     * @param to name or id of the host
-     * @param maxDowntimeMs how long the guest may stand still; missing for what its host allows
+     * @param to the name or id of the target host
+     * @param maxDowntimeMs how long the guest may be paused; missing for the source host's limit
      * @param timeoutS missing for ten minutes
      * @param mibPerSecond missing for no limit
      */
     public record Migrate(@Needed String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
-        /** On the usual terms. */
+        /** Creates a request with the default limits. */
         public Migrate(String to) {
             this(to, null, null, null);
         }
     }
 
     /**
-     * How far a round of a migration is.
+     * The progress of the current copy round of a live migration.
      *
-     * @param percent of its pages and disk blocks
-     * @param leftMs how much longer it takes at its pace so far
+     * @param percent the share of the round's pages and disk blocks that has been sent
+     * @param leftMs the estimated remaining time, at the rate so far
      */
     public record Going(int round, int percent, long leftMs) {}
 
     /**
-     * How far a migration is.
+     * The progress or result of a live migration.
      *
-     * @param pausedUs how long the guest stood still
-     * @param bytes that were sent
-     * @param estimateMs how long the guest would stand still for what its last round has left
-     * @param slowedPercent by how much its guest is slowed because it writes faster than it is sent
-     * @param going the round that is being sent, if it lasts
+     * @param pausedUs how long the guest was paused
+     * @param bytes the bytes sent
+     * @param estimateMs the estimated downtime for sending the data that the last round left
+     * @param slowedPercent how much the guest is throttled because it writes faster than its data is sent
+     * @param going the current round, if it is a long one
      */
     public record Migration(
             String vm,
@@ -263,7 +265,7 @@ public final class Vms {
             long estimateMs,
             int slowedPercent,
             Going going) {
-        /** One between two rounds. */
+        /** Creates the progress between two rounds. */
         public Migration(
                 String vm,
                 String to,
@@ -277,7 +279,7 @@ public final class Vms {
             this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, slowedPercent, null);
         }
 
-        /** One whose guest is not slowed. */
+        /** Creates the progress of a guest that is not throttled. */
         public Migration(
                 String vm,
                 String to,
@@ -290,7 +292,7 @@ public final class Vms {
             this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, 0);
         }
 
-        /** One without an estimate. */
+        /** Creates the progress without a downtime estimate. */
         public Migration(
                 String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) {
             this(vm, to, phase, totalMs, pausedUs, rounds, bytes, 0);
@@ -298,10 +300,10 @@ public final class Vms {
     }
 
     /**
-     * One round over the VM's memory.
+     * The statistics of one copy round of a live migration.
      *
-     * @param isFinal whether it was the one with the guest paused
-     * @param sent pages that were sent; the others were zero, of a base, equal to others there, or unchanged
+     * @param isFinal whether this was the last round, with the guest paused
+     * @param sent the pages sent; the others were zero, in a base, duplicates of pages on the target, or unchanged
      */
     public record Round(
             int round,

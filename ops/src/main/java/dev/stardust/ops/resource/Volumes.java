@@ -2,55 +2,55 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 
-/** Named volumes of the cluster. */
+/** The API operations for named volumes and their snapshots. */
 public final class Volumes {
-    public static final Operation<Void, Volume[]> LIST = Operation.get("/volumes", Volume[].class, "The volumes.");
-    public static final Operation<Void, Volume> GET = Operation.get("/volumes/{volume}", Volume.class, "A volume.");
+    public static final Operation<Void, Volume[]> LIST = Operation.get("/volumes", Volume[].class, "List all volumes.");
+    public static final Operation<Void, Volume> GET = Operation.get("/volumes/{volume}", Volume.class, "Return one volume.");
     public static final Operation<Create, Volume> CREATE = Operation.post(
-            "/volumes", Create.class, Volume.class, "Makes a volume; its disk is made when a VM uses it first.");
+            "/volumes", Create.class, Volume.class, "Create a volume. Its disk is created when a VM first uses it.");
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/volumes/{volume}", Named.class, "Removes a volume that no VM has, with all in it, or a snapshot of one.");
+            "/volumes/{volume}", Named.class, "Remove a volume and all its data, or remove a volume snapshot. The volume must not be" + " attached to a VM.");
     public static final Operation<Void, Moment[]> SNAPSHOTS =
-            Operation.get("/volume-snapshots", Moment[].class, "The snapshots of volumes, the oldest first.");
+            Operation.get("/volume-snapshots", Moment[].class, "List all volume snapshots, oldest first.");
     public static final Operation<Keep, Moment> SNAPSHOT = Operation.post(
-                    "/volumes/{volume}/snapshots", Keep.class, Moment.class, "Keeps what is in a volume now.")
+                    "/volumes/{volume}/snapshots", Keep.class, Moment.class, "Create a snapshot of a volume.")
             .asJob();
     public static final Operation<Void, Moment> EXPORT = Operation.post(
                     "/volumes/{volume}/export",
                     Void.class,
                     Moment.class,
-                    "Tells what a volume as it is now, or a snapshot of one, is made of.")
+                    "Prepare a volume or volume snapshot for download, and return the id of the manifest that" + " lists its chunks.")
             .asJob();
     public static final Operation<Copies, Volume[]> CLONE = Operation.post(
                     "/volumes/{volume}/clones",
                     Copies.class,
                     Volume[].class,
-                    "Makes volumes that begin as another is now, or as a snapshot of one.")
+                    "Create new volumes as clones of a volume or volume snapshot.")
             .asJob();
     public static final Operation<FromFile, Volume> IMPORT = Operation.post(
                     "/volumes/{volume}/import",
                     FromFile.class,
                     Volume.class,
-                    "Makes a volume of a folder, a tar, or a disk that is an ext4.")
+                    "Create a volume from a directory, a tar file or an ext4 disk image.")
             .asJob();
     public static final Operation<GoBack, WentBack> RESET = Operation.post(
                     "/volumes/{volume}/reset",
                     GoBack.class,
                     WentBack.class,
-                    "Takes a volume back to how it began, or to a snapshot.")
+                    "Reset a volume to its initial contents or to a snapshot.")
             .asJob();
     public static final Operation<Resize, Volume> RESIZE = Operation.post(
-                    "/volumes/{volume}/resize", Resize.class, Volume.class, "Makes a volume larger.")
+                    "/volumes/{volume}/resize", Resize.class, Volume.class, "Increase the size of a volume.")
             .asJob();
 
     private Volumes() {}
 
     /**
-     * A volume.
+     * A named volume, as the API lists it.
      *
-     * @param vms names of the VMs that have it
+     * @param vms the names of the VMs that use it
      * @param durability {@code local} or {@code replicated}; missing from an older node
-     * @param copies missing from an older node
+     * @param copies the state of its replicas; missing from an older node
      */
     public record Volume(
             String name, String host, long sizeBytes, List<String> vms, String durability, CopyState copies) {
@@ -69,10 +69,10 @@ public final class Volumes {
     public record CopyState(String state, String reason) {}
 
     /**
-     * A volume to be made.
+     * A request to create a volume.
      *
-     * @param size as people write it, for example 2GiB; missing for the usual one
-     * @param host name or id of the host that is to have it; missing for the one that is asked
+     * @param size a size such as 2GiB; missing for the default
+     * @param host the name or id of the volume's host; missing for the node that receives the request
      * @param durability {@code local}, the default, or {@code replicated} for every VM that writes to the volume
      */
     public record Create(@Needed String name, String size, String host, String durability) {
@@ -83,10 +83,10 @@ public final class Volumes {
     }
 
     /**
-     * What was in a volume at one moment.
+     * A volume snapshot: the contents of a volume at one point in time.
      *
-     * @param name of a snapshot VOLUME@NAME
-     * @param manifest id of the chunk that tells its chunks
+     * @param name VOLUME@NAME for a stored snapshot
+     * @param manifest the id of the manifest that lists its chunks
      * @param earlierVolume true for a snapshot of a volume that has been removed; else missing
      */
     public record Moment(String name, String made, long sizeBytes, String manifest, Boolean earlierVolume) {
@@ -97,40 +97,41 @@ public final class Volumes {
     }
 
     /**
-     * A snapshot to be made.
+     * A request to create a volume snapshot.
      *
-     * @param name what comes behind the at sign; missing for the next number
+     * @param name the part after the at sign in VOLUME@NAME; missing for the next number
      */
     public record Keep(String name) {}
 
     /**
-     * Volumes to be made of another.
+     * A request to clone a volume or volume snapshot.
      *
-     * @param host where; missing for where that is, or for the host that is asked if it is gone
+     * @param host the host of the clones; missing for the source volume's host or, if that is unavailable, the node
+     *     that receives the request
      */
     public record Copies(@Needed List<String> names, String host) {}
 
     /**
-     * What a volume is to be made of.
+     * A request to create a volume from a file or directory.
      *
-     * @param path on the node's host
-     * @param size missing for as much as that takes
-     * @param host missing for the one that is asked
+     * @param path a path on the node's host
+     * @param size missing for the size that the contents need
+     * @param host missing for the node that receives the request
      */
     public record FromFile(@Needed String path, String size, String host) {}
 
     /**
-     * Where a volume is to go back to.
+     * A request to reset a volume to an earlier state.
      *
-     * @param to a snapshot; missing for how it began
-     * @param forget whether what is in it now is not kept as a snapshot
+     * @param to a snapshot; missing for the volume's initial contents
+     * @param forget whether to discard the current contents instead of saving them as a snapshot
      */
     public record GoBack(String to, boolean forget) {}
 
     /**
-     * A volume that went back.
+     * The result of resetting a volume.
      *
-     * @param kept the snapshot of how it was before, or missing
+     * @param kept the snapshot that holds the previous contents, or missing
      * @param earlierVolume true if the snapshot belongs to a volume that has been removed; else missing
      */
     public record WentBack(String name, String kept, Boolean earlierVolume) {
@@ -140,6 +141,6 @@ public final class Volumes {
         }
     }
 
-    /** Its size from now on, as people write it. */
+    /** A request to grow a volume to a size such as 2GiB. */
     public record Resize(@Needed String size) {}
 }

@@ -1,2 +1,4 @@
-/** What the HTTP API is made of: its operations, what each is asked and what it answers. Server and client share it. */
+/**
+ * The definition of the HTTP API: its operations and their request and response records. Server and client share it.
+ */
 package dev.stardust.ops.resource;

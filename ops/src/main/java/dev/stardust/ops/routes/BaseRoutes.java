@@ -22,7 +22,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Bases: VMs that were kept at one moment, for others to start from. */
+/** Handles the API requests for bases: saved templates of running VMs, from which new VMs start. */
 final class BaseRoutes {
     private static final Duration SAVE_TIMEOUT = Duration.ofMinutes(5);
 
@@ -71,7 +71,7 @@ final class BaseRoutes {
         if (saved.entry() == null) {
             throw new ClusterException(ErrorCode.INTERNAL, saved.error());
         }
-        return member.catalog().change("naming base " + base, picture -> {
+        return member.catalog().change("registering base " + base, picture -> {
             SnapshotDesk.requireNew(picture, base);
             return new Change<>(
                     List.of(picture.unchanged(Kind.BASES, base), picture.unchanged(Kind.SNAPSHOTS, base)),
@@ -84,9 +84,7 @@ final class BaseRoutes {
         if (!vm.networks().isEmpty() || !vm.extras().equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm.name()
-                            + " has more devices than disks, which VMs that start from a base have not: run it"
-                            + " without networks (--net none), volumes, " + DeviceKinds.names());
+                    "cannot save VM " + vm.name() + " as a base: a base can have no devices other than disks. Run the VM without networks" + " (--net none), volumes, " + DeviceKinds.names());
         }
     }
 }

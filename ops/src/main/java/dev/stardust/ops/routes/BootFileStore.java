@@ -11,10 +11,12 @@ import dev.stardust.vm.spec.StoredBootFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Puts the files of a host that a VM starts from into the cluster's chunks, so that a bundle can have them. Blocks. */
+/**
+ * Copies a VM's kernel and initrd from host files into the chunk store, so that a bundle can include them. Calls block.
+ */
 record BootFileStore(String host, RingTier chunks) {
 
-    /** The same VM, with {@link StoredBootFile}s in place of paths. */
+    /** Returns the VM with {@link StoredBootFile}s in place of paths. */
     ResolvedSpec stored(ResolvedSpec vm) {
         return vm.withBoot(vm.boot().renamed(file -> StoredBootFile.named(file)
                 .orElseGet(() -> stored(vm.name(), Path.of(file)))
@@ -25,15 +27,13 @@ record BootFileStore(String host, RingTier chunks) {
         if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "VM " + vm + " starts from " + file + ", which host " + host
-                            + " cannot read: copy it there, or name a node that has it by --node");
+                    "VM " + vm + " boots from " + file + ", which host " + host + " cannot read: copy the file there, or use --node to choose a node that has it");
         }
         return FileWork.done(() -> {
             if (Files.size(file) > PackedVm.MOST_BOOT_BYTES) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        file + " has more than the " + (PackedVm.MOST_BOOT_BYTES >> 20)
-                                + " MiB that a bundle takes of such a file");
+                        "cannot pack " + file + ": a kernel or initrd in a bundle can have at most " + (PackedVm.MOST_BOOT_BYTES >> 20) + " MiB");
             }
             return new StoredBootFile(chunks.keep(file).hex(), Hypervisors.isLinux(file));
         });

@@ -47,11 +47,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** VMs on their way into files and out of them. Who asks writes the files: keys to sign with and passwords never come here. */
+/**
+ * Handles the API requests that export VMs to bundles (.smolmachine files) and run or import bundles. The client writes
+ * the file, so signing keys and passwords never reach the node.
+ */
 final class BundleRoutes {
     private static final int MOST_DOWNLOADS = 4;
 
-    /** A web server is taken to be so much slower than a disk. */
+    /** A web server is assumed to be this many times slower than a disk. */
     private static final int WEB_DIVISOR = 8;
 
     private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
@@ -86,8 +89,7 @@ final class BundleRoutes {
             if (snapshot == null && !picture.vms().containsKey(request.of())) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
-                        "there is neither a VM nor a snapshot " + request.of()
-                                + ": see 'stardust ps' and 'stardust snapshot ls'");
+                        "there is no VM or snapshot named " + request.of() + ": see 'stardust ps' and 'stardust snapshot ls'");
             }
             ResolvedSpec vm = snapshot != null
                     ? snapshot.whole(request.of())
@@ -102,9 +104,9 @@ final class BundleRoutes {
 
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
         boolean disksAlone = Boolean.FALSE.equals(request.memory());
-        PackedVm.of(now, "", disksAlone); // What cannot be packed is not kept first.
+        PackedVm.of(now, "", disksAlone); // Rejects a VM that cannot be packed, before its state is saved.
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
-        // Disks alone are to be whole without the memory that goes with them.
+        // Quiesce the guest, because disks without their memory must be consistent by themselves.
         return node.get()
                 .snapshots()
                 .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
@@ -116,17 +118,16 @@ final class BundleRoutes {
         if (Boolean.TRUE.equals(request.memory()) && !vm.hasMemory()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    request.of() + " did not run and has no memory to pack: start it first, or leave --with-state out");
+                    "cannot pack the memory of " + request.of() + ": it has none, because the VM was not running. Start the VM first, or leave out --with-state");
         }
         if (vm.hasMemory() && !vm.secrets().isEmpty() && !request.encrypted()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the memory of " + request.of() + " may have its secrets in it (" + String.join(", ", vm.secrets())
-                            + "): add --encrypt, or leave the memory out by --disk-only");
+                    "the memory of " + request.of() + " may contain its secrets (" + String.join(", ", vm.secrets()) + "): add --encrypt, or use --disk-only to leave the memory out");
         }
         if (saved.extras().volumes().stream().anyMatch(volume -> volume.content() == null)) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, request.of() + " has a volume that was never made: start the VM once first");
+                    ErrorCode.REFUSED, "cannot pack " + request.of() + ": one of its volumes has not been created yet. Start the VM once first");
         }
         return new Contents(Json.tree(vm));
     }
@@ -160,16 +161,15 @@ final class BundleRoutes {
     private static List<String> notes(PackedVm vm, Picture picture) {
         List<String> notes = new ArrayList<>();
         if (!goesOn(vm, picture)) {
-            notes.add("its memory stays unused, since no host here has "
-                    + vm.vm().hypervisor().label() + ": it boots from its disks");
+            notes.add("the VM boots from its disks: its saved memory needs " + vm.vm().hypervisor().label() + ", which no host in this cluster has");
         }
         if (vm.wants() != null) {
-            notes.add("it ran with " + vm.wants().options() + ", and has only what it is given here");
+            notes.add("the VM originally ran with " + vm.wants().options() + "; here it gets only the options that you pass");
         }
         return notes;
     }
 
-    /** It may take long, and keeps none of the threads that VMs are started by. */
+    /** Reads on a separate thread, because a slow read must not occupy the threads that start VMs. */
     private <T> CompletionStage<T> reading(String where, FileWork<T> work) {
         return (BundleFile.isOnWeb(where) ? downloads : files)
                 .run(() -> CompletableFuture.supplyAsync(() -> FileWork.done(work), download -> {
@@ -193,7 +193,7 @@ final class BundleRoutes {
         return file.contents(key == null ? null : BundleKey.ofHex(key));
     }
 
-    /** Whether any host can take its memory, as far as that can be known before it is tried. */
+    /** Returns whether any host can resume the bundle's memory, as far as that is known before trying. */
     private static boolean goesOn(PackedVm vm, Picture picture) {
         return !vm.hasMemory()
                 || picture.all(Kind.HOSTS).values().stream()
@@ -227,8 +227,7 @@ final class BundleRoutes {
                                 < wanted.path("volumes").size())) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    bundle.file()
-                            + " takes no volumes, and folders only if it was packed without memory (--disk-only): leave -v out");
+                    "cannot use -v with " + bundle.file() + ": a bundle accepts no additional volumes, and accepts host directories only if it was" + " packed with --disk-only");
         }
         wanted.put("name", name).put("base", packed.name());
         String root = bundle.file().root();
@@ -261,13 +260,13 @@ final class BundleRoutes {
                     SnapshotDesk.requireNew(
                             bundle.picture(),
                             request.name() == null ? bundle.vm().vm().name() : request.name());
-                    // All of it: also to hosts that lack their copies.
+                    // Copy every chunk, which also repairs hosts that lack their replicas.
                     bundle.contents().copy(bundle.vm(), node.get().chunks().tier(), job::progress);
                     return bundle.moment();
                 })
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
-                    return node.get().snapshots().register("naming snapshot " + name, picture -> {
+                    return node.get().snapshots().register("registering snapshot " + name, picture -> {
                         SnapshotDesk.requireNew(picture, name);
                         return new Change<>(
                                 List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
@@ -279,7 +278,7 @@ final class BundleRoutes {
                         named -> forgotten(request.path(), named), node.get().blocking());
     }
 
-    /** A file that was brought here for this has served. */
+    /** Deletes the bundle file if it was uploaded for this request. */
     private <T> T forgotten(String path, T answer) {
         if (!BundleFile.isOnWeb(path)) {
             uploads.forget(Path.of(path));
@@ -287,7 +286,7 @@ final class BundleRoutes {
         return answer;
     }
 
-    /** A file that may be taken, and its VM as this cluster can have it. */
+    /** A bundle that passed the trust check, and its VM adapted to this cluster. */
     private record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
         SnapshotEntry moment() {
             return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
@@ -321,15 +320,12 @@ final class BundleRoutes {
     private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {
         if (!file.root().equals(request.root())) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, file + " is another file than the one that was looked at: try again");
+                    ErrorCode.CONFLICT, file + " has changed since it was checked: try again");
         }
         if ((settings.trustedOnly() || request.trustedOnly()) && file.signerOf(signers()) == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    file + (file.isSigned() ? " is signed by " + file.signer() + ", whom" : " is not signed, and")
-                            + " host " + settings.name() + (file.isSigned() ? " does not trust" : " takes no such file")
-                            + ": if you trust who made it, have its line stardust-public-key in "
-                            + settings.data().resolve(Signer.TRUSTED));
+                    file + (file.isSigned() ? " is signed by " + file.signer() + ", a key that" : " is not signed, and") + " host " + settings.name() + (file.isSigned() ? " does not trust" : " accepts only bundles signed by a trusted key") + ". To trust a signer, add the signer's stardust-public-key line to " + settings.data().resolve(Signer.TRUSTED));
         }
     }
 
@@ -339,9 +335,8 @@ final class BundleRoutes {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     vm.secrets().isEmpty()
-                            ? "VM " + vm.vm().name() + " takes no secrets: leave --secret out"
-                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets())
-                                    + ": name a file of its host for each, by --secret NAME=FILE");
+                            ? "VM " + vm.vm().name() + " takes no secrets: leave out --secret"
+                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets()) + ": pass each with --secret NAME=FILE, where FILE is on the VM's host");
         }
         return vm.withSecrets(given);
     }

@@ -32,7 +32,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** What a member answers about the cluster and its hosts. */
+/**
+ * Handles the API requests for the cluster's status, the list of hosts, memory usage and the admission of new nodes.
+ */
 final class ClusterRoutes {
     private final Supplier<Member> node;
 
@@ -57,7 +59,7 @@ final class ClusterRoutes {
         String host = String.valueOf(newcomer.host());
         String raft = String.valueOf(newcomer.raft());
         if (!host.matches("[a-z0-9-]{1,60}") || !raft.matches("[^\\s]{1,255}:[0-9]{1,5}")) {
-            throw new ClusterException(ErrorCode.USAGE, "a node that joins must tell its host id and Raft address");
+            throw new ClusterException(ErrorCode.USAGE, "a joining node must send a valid host id and Raft address");
         }
         Member member = node.get();
         return new HostNames(member.catalog())
@@ -108,12 +110,12 @@ final class ClusterRoutes {
         });
     }
 
-    /** Null unless the cluster is half switched. */
+    /** Returns the hosts that still accept plain text, or null unless a switch to TLS is unfinished. */
     private static List<Nodes.Switching> switching(Member member, Picture picture) {
         if (picture.find(Kind.SETTINGS, Kind.SECURED_BY).isEmpty()) {
             return null;
         }
-        // An older version tells no stage; if it lives beside a node that refuses plain text, it speaks none.
+        // An older version reports no stage. If it is alive while this node rejects plain text, it must be using TLS.
         Set<String> secure = member.tlsStage().takesPlainText() ? Set.of() : picture.living();
         List<Nodes.Switching> behind = picture.hosts().entrySet().stream()
                 .filter(host -> host.getValue().tls() != null || !secure.contains(host.getKey()))
@@ -125,7 +127,7 @@ final class ClusterRoutes {
         return behind.isEmpty() ? null : behind;
     }
 
-    /** Adds up what the hosts have told: no chunk is looked at. */
+    /** Adds up the counts that the hosts reported, without reading any chunk. */
     private static Nodes.SingleCopies singleCopies(Member member, Picture picture, CopyEntry due) {
         if (picture.living().equals(Set.of(member.identity().hostId()))) {
             return new Nodes.SingleCopies(member.store().stats().chunks(), List.of());
@@ -150,7 +152,7 @@ final class ClusterRoutes {
         return picture.living().stream()
                 .map(host -> {
                     CopyEntry told =
-                            picture.find(Kind.COPIES, host).orElse(due.at(0, "its version gives none: upgrade it"));
+                            picture.find(Kind.COPIES, host).orElse(due.at(0, "its Stardust version does not replicate chunks: upgrade it"));
                     return new Nodes.Copying(picture.hostName(host), told.percentOf(due), told.problem());
                 })
                 .filter(host -> host.percent() < 100)
@@ -208,8 +210,8 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE -> cutOff ? "as known last: no majority answers" : remark(view);
-                    case STOPPED -> "its node was stopped; its VMs run on" + drained;
+                    case ALIVE -> cutOff ? "last known state: a majority of the voters is unreachable" : remark(view);
+                    case STOPPED -> "its node was stopped; its VMs keep running" + drained;
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
                 });
     }

@@ -50,7 +50,10 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Deployments: read, looked up, given to the scheduler on the registry's leader. */
+/**
+ * Handles the API requests that validate, plan and deploy a deployment file or run a single VM. It parses the file,
+ * resolves names against the cluster state, and submits the VMs to the scheduler on the leader.
+ */
 final class DeploymentRoutes {
     private static final String RUN_MEMORY = "128MiB";
     private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
@@ -93,12 +96,12 @@ final class DeploymentRoutes {
                 return CompletableFuture.completedStage(told);
             }
             wanted.picture().requireUpgraded();
-            revision.text(); // One that is too long is refused now.
+            revision.text(); // Rejects a file that is too large to store.
             String lease = "plan-" + plan.id();
             return node.get()
                     .catalog()
                     .change(
-                            "keeping a plan",
+                            "storing a plan",
                             picture -> new dev.stardust.cluster.registry.Change<>(
                                     List.of(),
                                     List.of(
@@ -113,21 +116,21 @@ final class DeploymentRoutes {
             Revision planned = picture.find(Kind.PLANS, id)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
-                            "there is no plan " + id + ", or its hour is over: make one by 'stardust plan FILE'"));
+                            "there is no plan " + id + " (plans expire after one hour): create one with 'stardust plan FILE'"));
             return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, Set.of(), by, job);
         });
     }
 
     /**
-     * Plan and scaled entries are as {@link DeployOptions} has them.
+     * Deploys a file. See {@link DeployOptions} for {@code plan} and {@code scaled}.
      *
-     * @param by who has asked; empty if the event of the request names the deployment
+     * @param by the caller; empty if the request's audit event already names the deployment
      */
     CompletionStage<Plan> deploy(String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
         return deploy(text, revision, plan, scaled, by, job, UnaryOperator.identity());
     }
 
-    /** Deploys a file of the history again, to roll back or to scale. */
+    /** Deploys a stored revision again, to roll back or to scale. */
     CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
         return deploy(revision.text(), revision, null, scaled, "", job, Resolved::withoutShrinking);
     }
@@ -204,13 +207,13 @@ final class DeploymentRoutes {
     }
 
     /**
-     * One VM, as JSON of the same fields as an entry of {@code vms}, and {@code host}.
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host} and {@code remove}.
      *
-     * @param moment what it starts from, which has no name in the cluster; else null
+     * @param moment an unregistered snapshot to start from, or null
      */
     CompletionStage<Plan> run(JsonNode request, SnapshotEntry moment, Job job) {
         if (!request.isObject()) {
-            throw new ClusterException(ErrorCode.USAGE, "a VM is a JSON object with at least a name");
+            throw new ClusterException(ErrorCode.USAGE, "the request body must be a JSON object that has at least the VM's name");
         }
         ObjectNode vm = request.deepCopy();
         String host = vm.path("host").asText("");
@@ -225,7 +228,7 @@ final class DeploymentRoutes {
         DeploymentSpec spec = parseOne(file.toString());
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "a VM is either removed or restarted when it ends: leave --rm or --restart out");
+                    ErrorCode.USAGE, "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
         }
         return resolved(spec, "", host, moment)
                 .thenApply(wanted -> passes
@@ -240,7 +243,7 @@ final class DeploymentRoutes {
         return file.all(ApiServer.FILE_NAME).stream().findFirst().orElse("deployment.yaml");
     }
 
-    /** What is wrong is told by the VM's fields alone: there is no file that anybody wrote. */
+    /** Errors name only the VM's fields and no lines, because the user wrote no file. */
     private static DeploymentSpec parseOne(String text) {
         try {
             return DeploymentSpec.parse("run.json", text);
@@ -257,7 +260,7 @@ final class DeploymentRoutes {
         try {
             return DeploymentSpec.parse(fileName, text, counts);
         } catch (SpecException e) {
-            // A file that is scaled was right: its lines are not to blame.
+            // A file that is being scaled was valid before, so its line numbers would mislead.
             throw new ClusterException(
                     ErrorCode.USAGE,
                     counts.isEmpty()
@@ -268,7 +271,7 @@ final class DeploymentRoutes {
         }
     }
 
-    /** VMs whose names were looked up in that picture. */
+    /** VMs whose names were resolved against {@code picture}. */
     private record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes) {
         Resolved(Picture picture, List<VmEntry> vms) {
             this(picture, vms, List.of());
@@ -283,7 +286,7 @@ final class DeploymentRoutes {
         }
     }
 
-    /** @param host the host that all are to be on, or empty; folders of a host are else of the one that is asked */
+    /** @param host the host for all VMs, or empty; a VM with host directories then runs on this node's host */
     private CompletionStage<Resolved> resolved(
             DeploymentSpec spec, String deployment, String host, SnapshotEntry moment) {
         Member member = node.get();
@@ -317,7 +320,7 @@ final class DeploymentRoutes {
                         member.blocking());
     }
 
-    /** Has VMs that are run alone started, or made anew. */
+    /** Starts or recreates individual VMs without deploying a file. */
     CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
         if (!options.back() || !picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
             return start("", new Resolved(picture, wanted), options, job);
@@ -370,7 +373,7 @@ final class DeploymentRoutes {
                 .isPresent();
     }
 
-    /** What became of the VMs of the file; with the last news, which no earlier state of the job had. */
+    /** Adds the final state of the file's VMs, and the last rolling-update steps, which no partial result contained. */
     private static Plan withVms(Plan accepted, Vms.Vm[] all, List<String> news) {
         Set<String> names = accepted.changes().stream().map(Change::vm).collect(Collectors.toSet());
         return new Plan(

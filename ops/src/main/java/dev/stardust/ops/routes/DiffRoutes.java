@@ -36,7 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** What has changed in a VM between two moments. */
+/** Handles the API request that compares a snapshot with another snapshot or with its VM's current disks. */
 final class DiffRoutes {
     private static final int MOST_FILES = 10_000;
     private static final String MEMORY = "memory";
@@ -44,7 +44,7 @@ final class DiffRoutes {
     private final Settings settings;
     private final Supplier<Member> node;
 
-    /** Lists of files take much of a node's memory. */
+    /** One comparison at a time, because file lists use much of the node's memory. */
     private final AsyncPermits oneAtATime = new AsyncPermits(1);
 
     DiffRoutes(Settings settings, Supplier<Member> node) {
@@ -85,7 +85,7 @@ final class DiffRoutes {
         return parts;
     }
 
-    /** By what users call the parts; volumes by their folders, which are the same in a VM's copies. */
+    /** Returns the manifests by display name. Volumes are named by mount path, which is the same in a VM's clones. */
     private static Map<String, String> manifests(ResolvedSpec vm) {
         Map<String, String> parts = new TreeMap<>();
         vm.disks().forEach(disk -> parts.put("disk-" + parts.size(), disk.manifest()));
@@ -102,7 +102,7 @@ final class DiffRoutes {
             if (before.containsKey(name) && after.containsKey(name)) {
                 parts.add(part(name, ChunkId.ofHex(before.get(name)), ChunkId.ofHex(after.get(name)), ring));
             } else if (!name.equals(MEMORY)) {
-                parts.add(new PartDiff(name, 0, List.of(), List.of("not compared: one of the two does not hold it")));
+                parts.add(new PartDiff(name, 0, List.of(), List.of("not compared: it exists in only one of the two states")));
             }
         }
         return new Diff(parts);

@@ -16,9 +16,12 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** A VM that starts while its bundle is read. Its job ends when both are done; if the file turns out bad, the VM is taken back. */
+/**
+ * Supervises a VM that starts while its bundle is still being read (lazy loading). The job finishes when both the start
+ * and the read are done. If the bundle turns out to be corrupt, the VM is removed.
+ */
 record EarlyRun(Member member, Picture before, String vm, ResolvedSpec packed, Job job) {
-    /** Blocks until the file is read; fails if the start has failed by then. */
+    /** Blocks until the bundle has been read. Throws if the start has failed by then. */
     void beside(BundleSupply supply, CompletableFuture<Plan> start) throws IOException {
         var unused = start.thenAccept(job::partial);
         try {
@@ -29,10 +32,10 @@ record EarlyRun(Member member, Picture before, String vm, ResolvedSpec packed, J
         } catch (CancellationException e) {
             start.join();
         } catch (IOException | RuntimeException e) {
-            // A start that fails leaves no VM; one of that name is another's.
+            // A failed start leaves no VM, so a VM of this name would belong to someone else.
             String fate = start.handle((plan, failure) -> failure == null)
                     .thenCompose(runs -> runs ? takeBack() : CompletableFuture.completedStage(""))
-                    .exceptionally(failure -> "; VM " + vm + " lacks parts: 'stardust rm --force " + vm + "'")
+                    .exceptionally(failure -> "; VM " + vm + " is incomplete: remove it with 'stardust rm --force " + vm + "'")
                     .join();
             throw new IOException(e.getMessage() + fate, e);
         }
@@ -41,7 +44,7 @@ record EarlyRun(Member member, Picture before, String vm, ResolvedSpec packed, J
     private CompletionStage<String> takeBack() {
         return member.catalog().current().thenCompose(picture -> {
             VmEntry entry = picture.vms().get(vm);
-            // Somebody else may have the name by now.
+            // Another VM may have taken the name by now.
             if (entry == null
                     || !entry.spec().disks().equals(packed.disks())
                     || !Objects.equals(entry.spec().memory(), packed.memory())) {

@@ -23,7 +23,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** What has happened, from all living hosts. */
+/** Handles the API request for events. It merges the event logs of all live hosts in time order. */
 final class EventRoutes {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final Pattern PLACE = Pattern.compile("([a-z0-9-]{1,60}):([0-9]{1,18})");
@@ -42,7 +42,7 @@ final class EventRoutes {
                         call.all("after").stream().findFirst().orElse(null)));
     }
 
-    /** @param cursor for each host the number of its last event that is known; null for the latest */
+    /** @param cursor the number of the last seen event of each host; null for the latest events */
     private CompletionStage<Upkeep.Events> events(String name, String cursor) {
         Member member = node.get();
         Picture picture = member.catalog().now();
@@ -137,7 +137,7 @@ final class EventRoutes {
                 cursor == null || cursor.isEmpty() || cursor.equals("all") ? new String[0] : cursor.split(",", -1)) {
             Matcher parts = PLACE.matcher(place);
             if (!parts.matches()) {
-                throw new ClusterException(ErrorCode.USAGE, "after is 'all', or the cursor of an earlier answer");
+                throw new ClusterException(ErrorCode.USAGE, "the query parameter 'after' must be 'all' or the cursor from an earlier response");
             }
             known.put(parts.group(1), Long.parseLong(parts.group(2)));
         }

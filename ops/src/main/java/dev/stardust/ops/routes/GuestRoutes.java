@@ -42,15 +42,18 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** What is done in and with guests, wherever in the cluster they are. */
+/**
+ * Handles the API requests that access a guest (logs, console, commands, signals and file copies), by forwarding them
+ * to the VM's host.
+ */
 final class GuestRoutes {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_KNOWN = 1_024;
 
-    /** What a message between hosts has. */
+    /** The payload limit of a message between hosts. */
     private static final int MAX_PART_BYTES = 64 << 10;
 
-    /** What a request or an answer has that is of bytes as they are. */
+    /** The payload limit of a request or response with a binary body. */
     private static final int MAX_PLAIN_BYTES = 1 << 20;
 
     private static final int MAX_TERMINAL = 0xffff;
@@ -59,7 +62,7 @@ final class GuestRoutes {
 
     private final Supplier<Member> node;
 
-    /** Hosts of sessions and copies, which stay where they began; the least used ones are looked up again. */
+    /** Caches the host of each session and copy, which never changes. The least recently used entries are evicted. */
     private final Map<String, String> hosts = new LinkedHashMap<>(16, 0.75f, true) {
         private static final long serialVersionUID = 1;
 
@@ -120,7 +123,7 @@ final class GuestRoutes {
                 .<ConsolePart>askHostOf(
                         vm,
                         TIMEOUT,
-                        "the console of " + vm,
+                        "accessing the console of " + vm,
                         told -> new GuestRequest.AtConsole(
                                 vm,
                                 typed.session(),
@@ -149,30 +152,30 @@ final class GuestRoutes {
         return this.<GuestPart>ask(
                         vm,
                         order.session(),
-                        "beginning a command in " + vm,
+                        "starting a command in " + vm,
                         told -> new GuestRequest.BeginInGuest(vm, order.session(), wanted, told))
                 .thenApply(part -> describe(vm, order.session(), part, 0));
     }
 
-    /** Looks on at the command just as long as it takes to send it that. */
+    /** Attaches to the VM's main command only for as long as it takes to send the signal. */
     private CompletionStage<Named> signal(String vm, String text, String client) {
         int number = Signals.number(text)
                 .orElseThrow(
-                        () -> new ClusterException(ErrorCode.USAGE, "a signal is like TERM or 15, not '" + text + "'"));
+                        () -> new ClusterException(ErrorCode.USAGE, "invalid signal '" + text + "': use a name such as TERM or a number such as 15"));
         String session = UUID.randomUUID().toString();
         return begin(vm, new Order(session, null, null, null, null, 0, 0, false, false))
                 .thenCompose(begun -> begun.ended() ? CompletableFuture.completedFuture(begun) : started(vm, session))
                 .thenCompose(running -> {
                     if (running.ended()) {
                         throw new ClusterException(
-                                ErrorCode.CONFLICT, "the command of VM " + vm + " has ended " + running.error());
+                                ErrorCode.CONFLICT, "cannot send the signal: the main command of VM " + vm + " is not running" + (running.error().isEmpty() ? "" : ": " + running.error()));
                     }
                     GuestInput signal = input(Input.ofSignal(number));
                     String sender = client.isEmpty() ? "a client" : client;
                     return this.<GuestPart>ask(
                             vm,
                             session,
-                            "a signal to " + vm,
+                            "sending a signal to " + vm,
                             replyTo -> new GuestRequest.AtGuest(vm, session, signal, sender, replyTo));
                 })
                 .thenCompose(sent -> write(vm, session, input(Input.LEAVE), 0))
@@ -206,23 +209,26 @@ final class GuestRoutes {
     private static void requireWithin(String field, int number, int most) {
         if (number < 0 || number > most) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "the request's field '" + field + "' is from 0 to " + most + ", not " + number);
+                    ErrorCode.USAGE, "the request field '" + field + "' must be from 0 to " + most + ", not " + number);
         }
     }
 
     private static byte[] part(String field, byte[] bytes, int most) {
         if (bytes != null && bytes.length > most) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "the request's field '" + field + "' has more than " + most + " bytes");
+                    ErrorCode.USAGE, "the request field '" + field + "' has more than " + most + " bytes");
         }
         return bytes == null ? NOTHING : bytes;
     }
 
     private CompletionStage<GuestPart> atGuest(String vm, String session, GuestInput input) {
-        return ask(vm, session, "a command in " + vm, told -> new GuestRequest.AtGuest(vm, session, input, told));
+        return ask(vm, session, "communicating with a command in " + vm, told -> new GuestRequest.AtGuest(vm, session, input, told));
     }
 
-    /** Hands on input from a place on, a message's worth after the other, as long as all of it is taken. */
+    /**
+     * Forwards the input from offset {@code from}, one message at a time, until the guest accepts only part of a
+     * message.
+     */
     private CompletionStage<Output> write(String vm, String session, GuestInput input, int from) {
         byte[] bytes = input.bytes();
         int to = Math.min(bytes.length, from + MAX_PART_BYTES);
@@ -238,7 +244,7 @@ final class GuestRoutes {
                         : write(vm, session, input, to));
     }
 
-    /** What a command wrote; if much is wanted, as long as there is more of it. */
+    /** Reads a command's output. With {@code much}, keeps reading while more is available and fits in the response. */
     private CompletionStage<Output> read(String vm, String session, boolean much) {
         return atGuest(vm, session, null)
                 .thenCompose(part -> much && part.more()
@@ -274,7 +280,7 @@ final class GuestRoutes {
         if (!copy.path().startsWith("/") || copy.path().indexOf(0) >= 0) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "a file in a guest is named by its whole path, like /etc/hosts, not '" + copy.path() + "'");
+                    "the path in the guest must be absolute, such as /etc/hosts, not '" + copy.path() + "'");
         }
         CopyOrder order = new CopyOrder(
                 copy.toGuest(),
@@ -286,7 +292,7 @@ final class GuestRoutes {
         return this.<CopyPart>ask(
                         vm,
                         copy.copy(),
-                        "beginning a copy with " + vm,
+                        "starting a file copy with " + vm,
                         told -> new GuestRequest.BeginCopy(vm, copy.copy(), order, told))
                 .thenApply(GuestRoutes::describe);
     }
@@ -296,10 +302,10 @@ final class GuestRoutes {
         try {
             what = CopyStep.What.valueOf(step.step().toUpperCase(Locale.ROOT));
         } catch (IllegalArgumentException e) {
-            throw new ClusterException(ErrorCode.USAGE, "the request's field 'step' is put, finish, get or leave");
+            throw new ClusterException(ErrorCode.USAGE, "the request field 'step' must be put, finish, get or leave");
         }
         CopyStep next = new CopyStep(what, step.offset(), part("data", step.data(), MAX_PART_BYTES));
-        return this.<CopyPart>ask(vm, copy, "a copy with " + vm, told -> new GuestRequest.AtCopy(vm, copy, next, told))
+        return this.<CopyPart>ask(vm, copy, "copying a file to or from " + vm, told -> new GuestRequest.AtCopy(vm, copy, next, told))
                 .thenApply(GuestRoutes::describe);
     }
 
@@ -321,7 +327,7 @@ final class GuestRoutes {
                 return CompletableFuture.completedFuture(known);
             }
         }
-        // Guests are reached without a majority too; only a refusal needs the newest picture.
+        // Guests stay reachable without a quorum. The latest cluster state is only needed before rejecting a request.
         return member.catalog()
                 .shown()
                 .thenApply(picture -> picture.requireAlive(vm))

@@ -37,7 +37,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Deployments that are there: their files, numbers and limits. */
+/** Handles the API requests for existing deployments: list, inspect, scale, roll back, set a quota and remove. */
 final class HistoryRoutes {
     private final Supplier<Member> node;
     private final VmRoutes vms;
@@ -161,7 +161,7 @@ final class HistoryRoutes {
             NavigableMap<Integer, Revision> all = Revision.all(picture, name);
             if (all.isEmpty()) {
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "an older Stardust has kept no file of " + name + ": deploy it once more");
+                        ErrorCode.REFUSED, "deployment " + name + " has no stored file, because an older Stardust deployed it: run 'stardust deploy FILE'" + " once more");
             }
             return all;
         });
@@ -169,7 +169,7 @@ final class HistoryRoutes {
 
     private CompletionStage<Plan> scale(String name, Map<String, Integer> counts, Job job) {
         if (counts == null || counts.isEmpty() || counts.values().stream().anyMatch(Objects::isNull)) {
-            throw new ClusterException(ErrorCode.USAGE, "the request needs 'counts', a number for each name");
+            throw new ClusterException(ErrorCode.USAGE, "the request needs the field 'counts', with a replica count for each name");
         }
         return history(name).thenCompose(all -> {
             Revision last = all.lastEntry().getValue();
@@ -190,14 +190,15 @@ final class HistoryRoutes {
             if (wanted == null || !all.containsKey(wanted)) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
-                        name + " has no " + (number == null ? "earlier revision" : "revision " + number)
-                                + ": see 'stardust deployment history " + name + "'");
+                        "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number) + ": see 'stardust deployment history " + name + "'");
             }
             return again(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
     }
 
-    /** The last revision that is another than the present one, which an update that was rolled back repeats; or null. */
+    /**
+     * Returns the latest revision that differs from the current one, or null. A rolled-back update repeats a revision.
+     */
     static Integer before(NavigableMap<Integer, Revision> all) {
         Revision now = all.lastEntry().getValue();
         return all.descendingMap().entrySet().stream()
@@ -217,9 +218,9 @@ final class HistoryRoutes {
     private CompletionStage<Limits> limit(String name, Limits wanted) {
         Names.require("a deployment", name);
         if ((wanted.vms() != null && wanted.vms() < 0) || (wanted.memoryMib() != null && wanted.memoryMib() < 0)) {
-            throw new ClusterException(ErrorCode.USAGE, "a limit is above 0, or 0 for none");
+            throw new ClusterException(ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
         }
-        return node.get().catalog().change("limiting " + name, picture -> {
+        return node.get().catalog().change("setting the quota of " + name, picture -> {
             picture.requireUpgraded();
             Quota before = picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
             Quota quota = new Quota(
@@ -237,7 +238,7 @@ final class HistoryRoutes {
         return new Limits(quota.vms(), quota.memoryMib());
     }
 
-    /** None goes unless all may. */
+    /** Removes no VM unless all of them may be removed. */
     private CompletionStage<Named> remove(String name, boolean force) {
         return get(name)
                 .thenCompose(details -> {
@@ -248,8 +249,7 @@ final class HistoryRoutes {
                             .ifPresent(vm -> {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT,
-                                        "VM " + vm.name() + " of " + name + " is " + vm.state()
-                                                + ": stop its VMs first, or add --force");
+                                        "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state() + ". Stop its VMs first, or add --force");
                             });
                     return CompletableFuture.allOf(details.vms().stream()
                             .map(vm -> vms.remove(vm.name(), force).toCompletableFuture())
@@ -258,7 +258,7 @@ final class HistoryRoutes {
                 .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
                     if (picture.vms().values().stream()
                             .anyMatch(vm -> vm.deployment().equals(name))) {
-                        throw new ClusterException(ErrorCode.CONFLICT, name + " was deployed again meanwhile");
+                        throw new ClusterException(ErrorCode.CONFLICT, "cannot remove deployment " + name + ": it was deployed again during the removal");
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     then.add(Kind.ROLLOUTS.delete(name));

@@ -30,7 +30,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** Hosts that are drained, leave, or are given up. */
+/** Handles the API requests that drain a host, cancel a drain, and remove a host from the cluster. */
 final class HostRoutes {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
 
@@ -66,10 +66,10 @@ final class HostRoutes {
         return departures.run(() -> member.withFiles(() -> work.apply(new Departures(member))));
     }
 
-    /** To ask again without a deadline keeps the one that there is. */
+    /** A repeated request without a deadline keeps the existing deadline. */
     private CompletionStage<Drain> drain(String name, Integer seconds) {
         if (seconds != null && seconds < 0) {
-            throw new ClusterException(ErrorCode.USAGE, "a deadline is in 0 seconds or more, not in " + seconds);
+            throw new ClusterException(ErrorCode.USAGE, "the drain deadline must be 0 seconds or more, not " + seconds);
         }
         return node.get()
                 .catalog()
@@ -91,7 +91,7 @@ final class HostRoutes {
         return node.get()
                 .catalog()
                 .change(
-                        "ending the drain of " + name,
+                        "cancelling the drain of " + name,
                         picture -> new Change<>(
                                 List.of(), List.of(Kind.DRAINS.delete(picture.hostNamed(name))), new Named(name)));
     }
@@ -103,7 +103,7 @@ final class HostRoutes {
             Long stopAtMs = picture.find(Kind.DRAINS, host)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
-                            "host " + name + " is not drained, or no more: 'stardust drain " + name + "' begins that"))
+                            "host " + name + " is not being drained: run 'stardust drain " + name + "' to start a drain"))
                     .stopAtMs();
             String deadline =
                     stopAtMs == null ? null : Instant.ofEpochMilli(stopAtMs).toString();
@@ -140,7 +140,7 @@ final class HostRoutes {
                 .toList();
     }
 
-    /** Why a migration failed only its source knows. */
+    /** Only the source host knows why a migration failed. */
     private CompletableFuture<Leaving> describe(Picture picture, String host, DrainPlan.Step step) {
         return picture.find(Kind.MIGRATIONS, step.vm())
                 .filter(last -> step.fate() == DrainPlan.Fate.QUEUED && "aborted".equals(last.state()))
@@ -150,7 +150,7 @@ final class HostRoutes {
                                 host,
                                 Migrations.NAME,
                                 LOOK_TIMEOUT,
-                                "asking about a migration",
+                                "reading the result of a migration",
                                 told -> new Migrations.GetProgress(last.attempt(), told))
                         .handle((progress, failure) -> "its last migration failed"
                                 + (failure == null

@@ -40,7 +40,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 
-/** What a member answers about images. */
+/** Handles the API requests that list, inspect, tag, import and remove images. */
 final class ImageRoutes {
     private final Settings settings;
     private final UploadFolder uploads;
@@ -92,7 +92,7 @@ final class ImageRoutes {
         return picture.require(Kind.IMAGES, "image", name);
     }
 
-    /** The other names of the same disk. */
+    /** Returns the other names of the same disk. */
     private static List<String> sharing(Picture picture, String name, ImageEntry image) {
         return picture.all(Kind.IMAGES).entrySet().stream()
                 .filter(other -> !other.getKey().equals(name)
@@ -101,16 +101,15 @@ final class ImageRoutes {
                 .toList();
     }
 
-    /** Gives an image one more name. */
     private CompletionStage<Named> tag(String old, String name, boolean force) {
         Names.require("an image", name);
-        return node.get().catalog().change("naming image " + name, picture -> {
+        return node.get().catalog().change("tagging image " + name, picture -> {
             ImageEntry image = find(picture, old);
             ImageEntry there = picture.all(Kind.IMAGES).get(name);
             if (there != null && !there.manifest().equals(image.manifest()) && !force) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "there is another image " + name + " already: with --force its name goes to " + old);
+                        "a different image named " + name + " already exists: add --force to move the name to image " + old);
             }
             List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, old)));
             return naming(picture, name, image, when, new Named(name));
@@ -120,16 +119,16 @@ final class ImageRoutes {
     private CompletionStage<Named> remove(String name, boolean unused) {
         return forget(node.get(), Kind.IMAGES, "image", name, (picture, image) -> {
             if (unused && !ImageUse.of(picture).isFree(image)) {
-                throw new ClusterException(ErrorCode.CONFLICT, "image " + name + " has come to be used meanwhile");
+                throw new ClusterException(ErrorCode.CONFLICT, "cannot remove image " + name + " as unused: a VM, base or snapshot uses it now");
             }
-            // What is read first of a disk is the same by all its names.
+            // All names of a disk share its prefetch list.
             return sharing(picture, name, image).isEmpty()
                     ? List.of(Kind.FIRST_READS.delete(image.manifest()))
                     : List.of();
         });
     }
 
-    /** What was made of it rests on what it is, not on its name. */
+    /** Removes an image or base by name. VMs refer to its content and not to its name, so they are unaffected. */
     static <T> CompletionStage<Named> forget(
             Member member, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
         return member.catalog().change("removing " + what + " " + name, picture -> {
@@ -148,15 +147,15 @@ final class ImageRoutes {
         return boot == null ? null : Json.tree(boot);
     }
 
-    /** What an import has put into the ring. */
+    /** An imported image whose chunks are stored, but which has no name yet. */
     record Stored(ImportResult disk, ImageBoot boot, List<String> notes, ImageOrigin origin) {
-        /** The same, from a registry. */
+        /** Returns this image with a registry reference as its origin. */
         Stored of(String reference, String digest) {
             return new Stored(disk, boot, notes, new ImageOrigin(reference, origin.made(), origin.steps(), digest));
         }
     }
 
-    /** Imports an image: first all its files go into the ring, then one transaction names them. */
+    /** Imports an image: stores all its files as chunks, then registers it in one transaction. */
     private CompletionStage<Imported> importImage(Images.Import request, Job job) {
         Names.require("an image", request.name());
         Path file = Names.readable(settings, request.path());
@@ -180,9 +179,9 @@ final class ImageRoutes {
     }
 
     /**
-     * Puts an image into the ring; nothing names it yet.
+     * Stores an image's chunks, without registering the image.
      *
-     * @param known what users know the file by
+     * @param known the file's name in messages to the user
      */
     Stored store(RingFiles ring, Path file, String known, BootRequest boot, Picture picture, Job job) {
         if (boot.kernel() != null) {
@@ -202,8 +201,7 @@ final class ImageRoutes {
                     null);
             List<String> notes = new ArrayList<>(plan.notes());
             if (data != given) {
-                notes.add("it was laid out for sectors of 4096 bytes, and has a second partition table for the 512 that"
-                        + " guests have");
+                notes.add("the disk was partitioned for 4096-byte sectors, so a second partition table was added for" + " the 512-byte sectors that guests use");
             }
             return new Stored(disk, starts, notes, origin);
         } catch (IOException e) {
@@ -223,12 +221,12 @@ final class ImageRoutes {
         return new ImageBoot(null, own, boot.root(), boot.rootType(), boot.init(), boot.args(), boot.workload());
     }
 
-    /** Names what was stored. */
+    /** Registers a stored image under a name. */
     CompletionStage<Imported> enter(String name, Stored stored) {
         ImportResult disk = stored.disk();
         ImageEntry image =
                 new ImageEntry(disk.root().hex(), disk.sizeBytes(), disk.sha256(), stored.boot(), stored.origin());
-        return node.get().catalog().change("naming image " + name, picture -> {
+        return node.get().catalog().change("registering image " + name, picture -> {
             requireFree(picture, name, stored.origin().reference());
             return naming(picture, name, image, new ArrayList<>(), describe(stored));
         });
@@ -240,22 +238,23 @@ final class ImageRoutes {
         String kernel = image.boot() == null ? null : image.boot().kernel();
         if (kernel != null) {
             KernelRoutes.require(picture, kernel);
-            // Written again, so that whoever is about to remove it sees that it changed.
+            // Rewrite the kernel's entry, so that a concurrent removal of the kernel sees a conflict.
             when.add(picture.unchanged(Kind.KERNELS, kernel));
             then.add(Kind.KERNELS.put(kernel, picture.kernels().byName().get(kernel)));
         }
         return new Change<>(when, then, answer);
     }
 
-    /** @param reference name in a registry of what is to have it, or null: what came from there gives way */
+    /**
+     * @param reference the registry reference of the new image, or null; an image with the same reference may be
+     *     replaced
+     */
     static void requireFree(Picture picture, String name, String reference) {
         ImageEntry there = picture.find(Kind.IMAGES, name).orElse(null);
         if (there != null && (reference == null || !reference.equals(there.reference()))) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "there is an image " + name + " already"
-                            + (there.reference() == null ? "" : ", of " + there.reference())
-                            + ": give this one another name, by --name of 'stardust image import' or 'image pull'");
+                    "an image named " + name + " already exists" + (there.reference() == null ? "" : " (pulled from " + there.reference() + ")") + ": choose another name with --name in 'stardust image import' or 'stardust image pull'");
         }
     }
 

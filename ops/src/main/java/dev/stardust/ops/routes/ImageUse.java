@@ -12,8 +12,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Who uses which images: VMs, those of deployments too, bases and snapshots. An image is used where its manifest is named, whatever that is for: a disk, a
- * CD, a device of another kind.
+ * Finds the VMs, bases and snapshots that use each image. An image counts as used wherever its manifest id appears,
+ * whether as a disk, a CD or another device.
  */
 final class ImageUse {
     private static final Pattern MANIFEST = Pattern.compile("\"([0-9a-f]{64})\"");

@@ -30,7 +30,10 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** What a member answers about the kernels that images start with. */
+/**
+ * Handles the API requests that list, import and remove the Linux kernels that images boot with, and set the default
+ * kernel.
+ */
 final class KernelRoutes {
     private static final int MAX_NAME = 40;
 
@@ -76,20 +79,20 @@ final class KernelRoutes {
                 standard);
     }
 
-    /** The names that there are in an error. */
+    /** Throws if the kernel does not exist. The error lists the existing kernels. */
     static void require(Picture picture, String name) {
         Map<String, KernelEntry> known = picture.kernels().byName();
         if (!known.containsKey(name)) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "there is no kernel " + name + "; "
-                            + (known.isEmpty()
-                                    ? "there is none yet: see 'stardust kernel import --help'"
-                                    : "there are " + String.join(", ", new TreeSet<>(known.keySet()))));
+                    "there is no kernel " + name + ". " + (known.isEmpty() ? "No kernel has been imported yet: see 'stardust kernel import --help'" : "Available kernels: " + String.join(", ", new TreeSet<>(known.keySet()))));
         }
     }
 
-    /** Imports a kernel: its files go into the ring, then one transaction names them. The first becomes the default. */
+    /**
+     * Imports a kernel: stores its files as chunks, then registers it in one transaction. The first kernel becomes the
+     * default.
+     */
     private CompletionStage<Kernel> importKernel(KernelImport request, Job job) {
         if (request.name() != null) {
             Names.require("a kernel", request.name());
@@ -136,12 +139,12 @@ final class KernelRoutes {
     private static void requireNew(Picture picture, String name) {
         if (picture.kernels().byName().containsKey(name)) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "there is a kernel " + name + " already: import under another --name");
+                    ErrorCode.CONFLICT, "a kernel named " + name + " already exists: choose another name with --name");
         }
     }
 
     private CompletionStage<Kernel> enter(Stored named) {
-        return node.get().catalog().change("naming kernel " + named.name(), picture -> {
+        return node.get().catalog().change("registering kernel " + named.name(), picture -> {
             requireNew(picture, named.name());
             boolean first = picture.kernels().standard() == null;
             List<Op> ops = new ArrayList<>(List.of(Kind.KERNELS.put(named.name(), named.kernel())));
@@ -158,7 +161,7 @@ final class KernelRoutes {
     }
 
     private CompletionStage<Named> setDefault(String name) {
-        return node.get().catalog().change("choosing kernel " + name, picture -> {
+        return node.get().catalog().change("setting the default kernel to " + name, picture -> {
             require(picture, name);
             return new Change<>(
                     List.of(picture.unchanged(Kind.KERNELS, name)),
@@ -176,15 +179,13 @@ final class KernelRoutes {
                     .toList();
             if (!users.isEmpty()) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "kernel " + name + " is what these images start with: " + users);
+                        ErrorCode.CONFLICT, "cannot remove kernel " + name + ": these images boot with it: " + String.join(", ", users) + ". Remove them first");
             }
             boolean standard = name.equals(picture.kernels().standard());
             if (standard && !force) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "kernel " + name
-                                + " is the default one: choose another first, by 'stardust kernel set-default',"
-                                + " or remove it with --force");
+                        "cannot remove kernel " + name + ": it is the default kernel. Choose another with 'stardust kernel set-default NAME', or add" + " --force");
             }
             List<Op> ops = new ArrayList<>(List.of(Kind.KERNELS.delete(name)));
             if (standard) {

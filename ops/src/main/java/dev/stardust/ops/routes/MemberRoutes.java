@@ -9,11 +9,11 @@ import dev.stardust.vm.layout.DataLayout;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** All that a member of a cluster answers. */
+/** Registers the handlers of all API operations that require the node to be in a cluster. */
 public final class MemberRoutes {
     private MemberRoutes() {}
 
-    /** Adds them; {@code node} refuses in words while the node is in no cluster. */
+    /** Registers the handlers. {@code node} must throw an error for the user while the node is in no cluster. */
     public static void addTo(Routes routes, Settings settings, Supplier<Member> node) {
         new ClusterRoutes(node).addTo(routes);
         new HostRoutes(settings, node).addTo(routes);
@@ -46,7 +46,10 @@ public final class MemberRoutes {
                 .dryRun(Upkeep.REBALANCE, Upkeep.BALANCE);
     }
 
-    /** Has requests noted as events, and waited for by collections, while there is a member. */
+    /**
+     * Installs the request filter for audit events, quorum checks and garbage collection holds. It only acts while the
+     * node is a member.
+     */
     public static void witness(Routes routes, Supplier<Optional<Member>> node) {
         routes.through(new Witness(node));
     }

@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Gets a VM out of a migration so that it can be stopped or removed. */
+/** Cancels a VM's migration, or waits for it to finish, so that the VM can be stopped or removed. */
 final class MigrationCanceller {
     private static final Duration LIMIT = Duration.ofSeconds(25);
     private static final Duration POLL = Duration.ofMillis(100);

@@ -29,12 +29,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** VMs that move to other hosts while they run. */
+/** Handles the API requests that start, monitor and cancel live migrations. */
 final class MigrationRoutes {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration LOOK_EVERY = Duration.ofMillis(100);
 
-    /** From the last round on: who waits for the end is to hear of it at once. */
+    /** The poll interval from the final round on, so that the client learns of the result at once. */
     private static final Duration LOOK_AT_END = Duration.ofMillis(10);
 
     private static final int UNANSWERED_LIMIT = 300;
@@ -62,7 +62,7 @@ final class MigrationRoutes {
 
     private static int within(String what, Integer value, int most) {
         if (value != null && (value < 1 || value > most)) {
-            throw new ClusterException(ErrorCode.USAGE, what + " is from 1 to " + most + ", not " + value);
+            throw new ClusterException(ErrorCode.USAGE, what + " must be from 1 to " + most + ", not " + value);
         }
         return Objects.requireNonNullElse(value, 0);
     }
@@ -104,11 +104,11 @@ final class MigrationRoutes {
     private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
         return member.catalog().current().thenCompose(picture -> {
             if (!picture.placed(vm).host().equals(source)) {
-                throw new ClusterException(ErrorCode.CONFLICT, "it was too late: VM " + vm + " has moved");
+                throw new ClusterException(ErrorCode.CONFLICT, "too late to cancel the migration: VM " + vm + " has already moved");
             }
             if (looks > UNANSWERED_LIMIT) {
                 throw new ClusterException(
-                        ErrorCode.TIMEOUT, "the migration of " + vm + " is not over yet: see 'stardust ps'");
+                        ErrorCode.TIMEOUT, "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'");
             }
             return picture.goingTo(vm).isEmpty()
                     ? CompletableFuture.completedStage(new Named(vm))
@@ -116,7 +116,7 @@ final class MigrationRoutes {
         });
     }
 
-    /** @param why as {@link Move} takes it */
+    /** @param why the reason to record; see {@link Move} */
     CompletionStage<Migration> migrate(String vm, String toHost, String why, Terms terms, Job job) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
@@ -128,11 +128,11 @@ final class MigrationRoutes {
             }
             picture.requireAlive(vm);
             if (target.equals(place.host())) {
-                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is on " + toHost + " already");
+                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is already on " + toHost);
             }
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
             return member.leader()
-                    .decide("booking room on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
+                    .decide("reserving capacity on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
                     .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0))
                     .thenApply(done -> {
                         member.keepers()
@@ -149,16 +149,16 @@ final class MigrationRoutes {
         });
     }
 
-    /** Looks on at one migration. */
+    /** Polls the progress of one migration until it finishes. */
     private record Following(Member member, Attempt attempt, String toName, Job job) {
-        /** Asks the source again and again; a source that is away for a while does not end the migration. */
+        /** Polls the source host. A source that is unreachable for a while does not fail the migration. */
         private CompletionStage<Migration> look(int unanswered) {
             return member.hosts()
                     .<Migrations.Command, MigrationProgress>ask(
                             attempt.source(),
                             Migrations.NAME,
                             LOOK_TIMEOUT,
-                            "asking how far the migration is",
+                            "reading the progress of the migration",
                             told -> new Migrations.GetProgress(attempt.id(), told))
                     .handle((progress, failure) -> {
                         if (failure == null && progress.known()) {
@@ -167,8 +167,7 @@ final class MigrationRoutes {
                         if (unanswered > UNANSWERED_LIMIT) {
                             throw new ClusterException(
                                     ErrorCode.TIMEOUT,
-                                    "the source " + attempt.source() + " does not answer; 'stardust inspect "
-                                            + attempt.vm() + "' tells where the VM is once it does");
+                                    "the migration's source host " + attempt.source() + " does not respond: when it is back, run 'stardust inspect " + attempt.vm() + "' to see where the VM is");
                         }
                         return failure == null
                                 ? outcomeFromRegistry(unanswered)
@@ -191,7 +190,7 @@ final class MigrationRoutes {
             return CompletableFuture.completedFuture(soFar);
         }
 
-        /** The source was restarted and has forgotten its progress: the registry knows what became of the attempt. */
+        /** Reads the outcome from the cluster state, because the source node restarted and lost its progress. */
         private CompletionStage<Migration> outcomeFromRegistry(int unanswered) {
             return member.catalog().current().thenCompose(picture -> {
                 if (new Placement(attempt.target(), attempt.epoch() + 1)
@@ -202,7 +201,7 @@ final class MigrationRoutes {
                 if (unanswered > UNANSWERED_LIMIT / 10) {
                     throw new ClusterException(
                             ErrorCode.REFUSED,
-                            "VM " + attempt.vm() + " was not moved: its host was restarted meanwhile");
+                            "VM " + attempt.vm() + " was not moved: the node on its host was restarted during the migration");
                 }
                 return Hosts.later(LOOK_EVERY, () -> look(unanswered + 1));
             });

@@ -49,7 +49,10 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Supplier;
 
-/** What a member answers about images in registries. Logins live as long as the request that brought them. */
+/**
+ * Handles the API requests that pull and push OCI images and save them as Docker archives. Registry credentials are
+ * kept only for the duration of a request.
+ */
 final class RegistryRoutes {
     private static final int AT_ONCE = 4;
 
@@ -60,7 +63,7 @@ final class RegistryRoutes {
     private final LayerCache layers;
     private final HttpAccess web;
 
-    /** Of their own: a slow registry is not to hold up what VMs wait for. */
+    /** A separate pool, so that a slow registry cannot delay the I/O that VMs wait for. */
     private final ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE, work -> {
         Thread thread = new Thread(work, "registries");
         thread.setDaemon(true);
@@ -138,7 +141,7 @@ final class RegistryRoutes {
                         threads);
     }
 
-    /** Fetches it unless it is what is here; {@code boot} is null if nothing is said of how it starts. */
+    /** Pulls the image unless the local one is up to date. {@code boot} is null if the request has no boot options. */
     private CompletionStage<Imported> pull(
             Member member,
             Picture picture,
@@ -176,7 +179,7 @@ final class RegistryRoutes {
                 0,
                 0,
                 there.boot() == null ? null : Json.tree(there.boot()),
-                List.of("it is here as " + reference + " still is: nothing was fetched"));
+                List.of("the image is up to date with " + reference + ": nothing was fetched"));
     }
 
     private static Map<String, Login> logins(Map<String, Images.Login> given) {
@@ -198,12 +201,12 @@ final class RegistryRoutes {
     private Pushed push(Member member, String name, ImageEntry image, Images.Push request) {
         if (request.target() == null && image.reference() == null) {
             throw new ClusterException(
-                    ErrorCode.USAGE, name + " came from no registry: say where it is to go, as HOST/NAME:TAG");
+                    ErrorCode.USAGE, "cannot push image " + name + " without a target: it was not pulled from a registry. Give the target as HOST/NAME:TAG");
         }
         Reference target =
                 settings.registries().reference(request.target() == null ? image.reference() : request.target());
         if (target.tag() == null) {
-            throw new ClusterException(ErrorCode.USAGE, "an image is pushed to a tag, not to a digest: " + target);
+            throw new ClusterException(ErrorCode.USAGE, "cannot push to " + target + ": the target must have a tag, not a digest");
         }
         requireFiles(name, image);
         Source home = settings.registries().home(target, request.plainHttp());
@@ -224,8 +227,7 @@ final class RegistryRoutes {
                 || !image.boot().rootType().startsWith("ext")) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    name + " is no image of a container: only one whose root is an ext4 that fills its disk can be"
-                            + " pushed or saved");
+                    "cannot push or save " + name + ": it is not a container image. Its root must be an ext4 filesystem that fills the whole disk");
         }
     }
 
@@ -256,7 +258,10 @@ final class RegistryRoutes {
         }
     }
 
-    /** Where it came from, unless it was given another name since. */
+    /**
+     * Returns the name to write into the archive: the image's registry reference, unless the image has another name
+     * here.
+     */
     private String savedName(String name, ImageEntry image) {
         if (image.reference() != null) {
             Reference reference = settings.registries().reference(image.reference());
@@ -267,7 +272,7 @@ final class RegistryRoutes {
         return name + ":latest";
     }
 
-    /** What a registry or an image did that cannot be is no fault of the node. */
+    /** Reports a bad registry response or image as {@code REFUSED}, because it is not an internal error of the node. */
     private static RuntimeException failure(String what, IOException e) {
         String text = what + " failed: " + e.getMessage();
         return Failures.diskFull(e)
@@ -275,7 +280,7 @@ final class RegistryRoutes {
                 : new ClusterException(ErrorCode.REFUSED, text, e);
     }
 
-    /** As the part {@code config} of an image's configuration has it. */
+    /** Builds the {@code config} section of an OCI image configuration. */
     private static ObjectNode run(ImageBoot boot) {
         ObjectNode run = Api.JSON.createObjectNode();
         Workload workload = boot.workload() == null ? Workload.OF_IMAGE : boot.workload();

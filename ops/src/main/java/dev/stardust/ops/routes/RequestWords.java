@@ -13,16 +13,16 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
 import java.util.Map;
 
-/** What a request asks for, as events say it. */
+/** Describes API requests in plain words, such as "stop VM web", for the audit events in the event log. */
 final class RequestWords {
     private static final Map<Operation<?, ?>, String> WORDS = Map.ofEntries(
-            Map.entry(Bundles.PACK, "pack a VM into a file"),
-            Map.entry(Bundles.RUN, "run a VM from a file"),
-            Map.entry(Bundles.IMPORT, "import a snapshot from a file"),
-            Map.entry(Clusters.TOKEN, "make a join token"),
-            Map.entry(Clusters.SECURE, "secure the cluster"),
-            Map.entry(Clusters.RECOVER, "recover the registry, or show what that would do"),
-            Map.entry(Clusters.REJOIN, "join a recovered registry"),
+            Map.entry(Bundles.PACK, "pack a VM into a bundle"),
+            Map.entry(Bundles.RUN, "run a VM from a bundle"),
+            Map.entry(Bundles.IMPORT, "import a snapshot from a bundle"),
+            Map.entry(Clusters.TOKEN, "create a join token"),
+            Map.entry(Clusters.SECURE, "switch the cluster to TLS"),
+            Map.entry(Clusters.RECOVER, "recover the cluster state, or preview the recovery"),
+            Map.entry(Clusters.REJOIN, "rejoin the recovered cluster"),
             Map.entry(Deployments.DEPLOY, "deploy %s"),
             Map.entry(Deployments.APPLY, "deploy plan %s"),
             Map.entry(Deployments.SCALE, "scale deployment %s"),
@@ -43,11 +43,11 @@ final class RequestWords {
             Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
             Map.entry(Images.SAVE_BASE, "save a base"),
             Map.entry(Images.REMOVE_BASE, "remove base %s"),
-            Map.entry(Nodes.INIT, "make a cluster"),
+            Map.entry(Nodes.INIT, "create a cluster"),
             Map.entry(Nodes.JOIN, "join a cluster"),
             Map.entry(Nodes.ADMIT, "admit a host"),
             Map.entry(Nodes.DRAIN, "drain host %s"),
-            Map.entry(Nodes.READY, "end the drain of host %s"),
+            Map.entry(Nodes.READY, "cancel the drain of host %s"),
             Map.entry(Nodes.REMOVE, "remove host %s"),
             Map.entry(Nodes.LEAVE, "leave the cluster"),
             Map.entry(Snapshots.CREATE, "take a snapshot of VM %s"),
@@ -81,7 +81,7 @@ final class RequestWords {
 
     private RequestWords() {}
 
-    /** @param name of what it is about, or empty */
+    /** @param name the name of the object that the request acts on, or empty */
     static String of(Operation<?, ?> operation, String name) {
         String words = WORDS.getOrDefault(operation, operation.method() + " " + operation.path());
         return words.replace(" %s", name.isEmpty() ? "" : " " + name);

@@ -10,7 +10,9 @@ import dev.stardust.vm.catalog.StoredFile;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** Puts files into the ring. What is put is durable; nothing names it yet. */
+/**
+ * Stores files as replicated chunks in the cluster. The chunks are durable on return, but nothing refers to them yet.
+ */
 final class RingFiles {
     private final Member member;
 

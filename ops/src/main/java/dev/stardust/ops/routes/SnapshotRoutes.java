@@ -38,11 +38,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
-/** Snapshots of VMs, the way back to them, and VMs that go on from the moment of others. */
+/**
+ * Handles the API requests for VM snapshots. It delegates restores and resets to {@link VmRestorer}, and clones to
+ * {@link VmCloner}.
+ */
 final class SnapshotRoutes {
     private static final int LONGEST_MESSAGE = 1_000;
 
-    /** Those of one request; more are as quick by several. */
+    /** The limit for one request. Several requests create more clones just as fast. */
     private static final int MOST_CLONES = 1_000;
 
     private final Supplier<Member> node;
@@ -141,26 +144,24 @@ final class SnapshotRoutes {
         }
         if (request.message() != null && request.message().length() > LONGEST_MESSAGE) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "the message has more than " + LONGEST_MESSAGE + " characters: shorten it");
+                    ErrorCode.USAGE, "the snapshot message has more than " + LONGEST_MESSAGE + " characters: shorten it");
         }
         String type = request.type() == null ? "incremental" : request.type();
         boolean partial = type.equals(Part.MEMORY) || type.equals(Part.DEVICE);
         if (!partial && !Set.of("incremental", "full", "disk").contains(type)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "a snapshot's type is incremental, full, disk, memory or device, not '" + Names.printable(type)
-                            + "'");
+                    "the snapshot type must be incremental, full, disk, memory or device, not '" + Names.printable(type) + "'");
         }
         if (request.level() != null && (request.level() < 1 || request.level() > Keeping.HIGHEST_LEVEL)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "the level is from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
+                    "the compression level must be from 1 (fast) to " + Keeping.HIGHEST_LEVEL + " (small), not " + request.level());
         }
         if (partial && request.quiesce()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "--quiesce writes to the disks, which type " + type
-                            + " needs unchanged: run 'sync' in the guest instead");
+                    "cannot use --quiesce with a snapshot of type " + type + ": it writes to the disks, which this type needs unchanged. Run 'sync' in the guest first" + " instead");
         }
         boolean devices = type.equals(Part.DEVICE);
         Keeping how = new Keeping(
@@ -188,9 +189,7 @@ final class SnapshotRoutes {
             if (!snapshot.spec().name().equals(vm)) {
                 throw new ClusterException(
                         ErrorCode.USAGE,
-                        "snapshot " + request.snapshot() + " is of VM "
-                                + snapshot.spec().name() + ": 'stardust run --name NAME --from " + request.snapshot()
-                                + "' starts another VM from it");
+                        "cannot restore " + vm + ": snapshot " + request.snapshot() + " belongs to VM " + snapshot.spec().name() + ". To start a new VM from it, run 'stardust run --name NAME --from " + request.snapshot() + "'");
             }
             String name = request.snapshot();
             Boolean earlierVm = snapshot.hasOwner(picture) ? null : true;
@@ -204,14 +203,14 @@ final class SnapshotRoutes {
         });
     }
 
-    /** Why its VM cannot go on from a snapshot that has no disks. */
+    /** Returns why the VM cannot resume from a snapshot that has no disks, or empty if it can. */
     private CompletionStage<Optional<String>> unfit(Picture picture, SnapshotEntry snapshot) {
         if (snapshot.part() == null) {
             return CompletableFuture.completedStage(Optional.empty());
         }
         if (!snapshot.ran()) {
             return CompletableFuture.completedStage(
-                    Optional.of("devices cannot go on without the memory of their moment"));
+                    Optional.of("the snapshot has device state but no memory, so it cannot be resumed"));
         }
         return node.get()
                 .snapshots()
@@ -222,12 +221,13 @@ final class SnapshotRoutes {
     private CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
         // A failover from one of the earlier snapshots would undo the reset.
         UnaryOperator<VmEntry> reset = entry -> entry.asMade().at(null);
-        return keepPresent(vm, "how it was made", request.forget(), reset)
+        return keepPresent(vm, "its initial state", request.forget(), reset)
                 .thenCompose(kept -> makeAnew(vm, reset, job).thenApply(done -> new Restored(vm, null, kept)));
     }
 
     /**
-     * Refuses a VM that cannot go back; gives the name of the snapshot of how it is, or null.
+     * Checks that the VM can be restored, and saves its current state. Returns the new snapshot's name, or null with
+     * {@code forget}.
      *
      * @param change planned first if not null, so that a refused restore leaves no snapshot
      */
@@ -239,7 +239,7 @@ final class SnapshotRoutes {
             if (picture.vms().get(vm).passing() != null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "VM " + vm + " is removed once it ends (--rm), which it has to on the way back: start another");
+                        "cannot restore or reset VM " + vm + ": it was started with --rm, so stopping it for the restore would remove it. Start a new VM" + " instead, for example with 'stardust run --from SNAPSHOT'");
             }
             if (change != null) {
                 DeploymentPlan.of(
@@ -266,7 +266,7 @@ final class SnapshotRoutes {
         if (request.names().isEmpty()
                 || request.names().size() > MOST_CLONES
                 || new HashSet<>(request.names()).size() < request.names().size()) {
-            throw new ClusterException(ErrorCode.USAGE, "clones need 1 to " + MOST_CLONES + " names, each another one");
+            throw new ClusterException(ErrorCode.USAGE, "cloning needs 1 to " + MOST_CLONES + " distinct names");
         }
         return member.catalog().current().thenCompose(picture -> {
             String host = request.host() == null ? "" : picture.hostName(picture.hostNamed(request.host()));
@@ -293,15 +293,14 @@ final class SnapshotRoutes {
         picture.keepsMemory().ifPresent(host -> {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + host + " runs an older Stardust, which starts VMs again from memory that their disks have"
-                            + " outlived: upgrade it first");
+                    "host " + host + " runs an older Stardust, which could restart a VM from saved memory that no longer matches" + " its disks: upgrade it first");
         });
     }
 
     static void requireFree(Picture picture, String name) {
         if (picture.vms().containsKey(name)) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "there is a VM " + name + " already: choose other names by --name");
+                    ErrorCode.CONFLICT, "a VM named " + name + " already exists: choose another name with --name");
         }
     }
 }

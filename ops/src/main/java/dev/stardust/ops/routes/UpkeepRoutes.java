@@ -36,9 +36,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** What the cluster does by itself: asked for at once, explained, or set. */
+/**
+ * Handles the API requests for cluster maintenance: placement explanations, rebalancing, garbage collection, settings
+ * and host labels.
+ */
 final class UpkeepRoutes {
-    /** Of one command. */
+    /** The limit for one request. */
     private static final int MOST_MOVES = 100;
 
     private final Supplier<Member> node;
@@ -134,7 +137,7 @@ final class UpkeepRoutes {
     private CompletionStage<Upkeep.Freed> prune(boolean boots) {
         Member member = node.get();
         return prunes.run(() -> member.catalog()
-                .change("forgetting boots", picture -> {
+                .change("preparing garbage collection", picture -> {
                     Collector.requireAll(picture); // Before any cached boot is deleted.
                     return new Change<>(
                             List.of(),
@@ -175,7 +178,7 @@ final class UpkeepRoutes {
     }
 
     private CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {
-        return node.get().catalog().change("labelling " + name, picture -> {
+        return node.get().catalog().change("labelling host " + name, picture -> {
             String host = picture.hostNamed(name);
             Map<String, String> labels = new TreeMap<>(
                     picture.find(Kind.LABELS, host).map(HostLabels::labels).orElse(Map.of()));
@@ -190,7 +193,7 @@ final class UpkeepRoutes {
                 }
             });
             if (labels.size() > Rules.MOST_LABELS) {
-                throw new ClusterException(ErrorCode.USAGE, "a host has at most " + Rules.MOST_LABELS + " labels");
+                throw new ClusterException(ErrorCode.USAGE, "a host can have at most " + Rules.MOST_LABELS + " labels");
             }
             return new Change<>(
                     List.of(picture.unchanged(Kind.LABELS, host)),

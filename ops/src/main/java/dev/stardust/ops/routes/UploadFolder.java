@@ -27,16 +27,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Files that are brought to this node to be imported, each in a folder of its own. They come in order, so that a file's length tells how
- * far it is. Thread safe.
+ * Stores the files that clients upload to this node for import, each in its own directory. Parts arrive in order, so a
+ * file's length is the offset at which its upload resumes. Thread safe.
  */
 final class UploadFolder {
     private static final Logger LOG = LoggerFactory.getLogger(UploadFolder.class);
 
-    /** What nobody came back for is removed then. */
+    /** An unused upload is deleted after this time. */
     private static final Duration KEPT = Duration.ofHours(24);
 
-    /** A command that is there sends something within that time, or has ended. */
+    /** A client that sends nothing for this long is assumed to have exited. */
     private static final Duration ALIVE = Duration.ofSeconds(20);
 
     private static final int MAX_UPLOADS = 32;
@@ -47,12 +47,12 @@ final class UploadFolder {
     private final Path folder;
     private final Map<String, Use> images = new HashMap<>();
 
-    /** Who brings the file of an image, and since when nothing was heard of it. */
+    /** The upload that has reserved an image name, and the time of its last activity. */
     private record Use(String upload, long atMs) {}
 
     UploadFolder(Path folder) {
         this.folder = folder;
-        removeOldLater(); // Of an earlier process, too.
+        removeOldLater(); // Also covers the uploads of an earlier process.
     }
 
     private void removeOldLater() {
@@ -61,15 +61,15 @@ final class UploadFolder {
                     try {
                         removeOld(KEPT);
                     } catch (IOException e) {
-                        LOG.warn("cannot remove what is left of uploads in {}: {}", folder, e.toString());
+                        LOG.warn("cannot delete old uploads in {}: {}", folder, e.toString());
                     }
                 });
     }
 
-    /** Begins one, or goes on with what is there of the same file. */
+    /** Starts an upload, or resumes an earlier upload of the same file. */
     synchronized State begin(Uploads.File file) throws IOException {
         if (file.dataBytes() < 0 || file.dataBytes() > Manifest.MAX_SIZE_BYTES) {
-            throw new ClusterException(ErrorCode.USAGE, "a file of " + file.dataBytes() + " bytes cannot be imported");
+            throw new ClusterException(ErrorCode.USAGE, "cannot import a file of " + file.dataBytes() + " bytes: the size must be from 0 to " + Units.bytes(Manifest.MAX_SIZE_BYTES));
         }
         Files.createDirectories(folder);
         removeOld(KEPT);
@@ -83,7 +83,7 @@ final class UploadFolder {
             if (places().size() >= MAX_UPLOADS) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "this node has " + MAX_UPLOADS + " uploads: try again when some are imported");
+                        "this node already holds " + MAX_UPLOADS + " uploads, which is the limit: try again when some have been imported");
             }
             Files.createDirectory(place);
         }
@@ -96,21 +96,20 @@ final class UploadFolder {
         return new State(id, there, target.toString());
     }
 
-    /** Two commands for one name would only find out at their end that one was for nothing. */
+    /** Reserves the image name, so that a second upload for it fails now and not after the whole transfer. */
     private void hold(String image, String id) {
         long now = System.currentTimeMillis();
         Use use = images.get(image);
         if (use != null && !use.upload().equals(id) && now - use.atMs() < ALIVE.toMillis()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "another file is being brought here for an image " + image + ": take another --name, or try again "
-                            + ALIVE.toSeconds() + " s after that has ended");
+                    "another upload for image " + image + " is in progress: choose another --name, or try again " + ALIVE.toSeconds() + " s after it has stopped");
         }
         images.values().removeIf(old -> now - old.atMs() >= ALIVE.toMillis());
         images.put(image, new Use(id, now));
     }
 
-    /** The same file of the same start of this host: what a crash of the host left may have holes that were none. */
+    /** The id includes the host's boot id, because a host crash may leave holes in a partly uploaded file. */
     private static String id(Uploads.File file) throws IOException {
         String all = String.join("\0", FileMark.boot(), String.valueOf(file.path()), file.file(), file.mark());
         return Sha256.of(all).substring(0, ID_DIGITS);
@@ -121,12 +120,12 @@ final class UploadFolder {
         return name.isEmpty() ? "file" : name.substring(Math.max(0, name.length() - MAX_NAME));
     }
 
-    /** Takes the next part. */
+    /** Writes the next part. */
     State put(String upload, long offset, byte[] data) throws IOException {
         Path target = find(upload);
         if (offset > Manifest.MAX_SIZE_BYTES - data.length) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "a disk has at most " + Units.bytes(Manifest.MAX_SIZE_BYTES) + ": this is more");
+                    ErrorCode.REFUSED, "the file is too large: a disk can have at most " + Units.bytes(Manifest.MAX_SIZE_BYTES));
         }
         requireRoom(data.length, target.getFileName().toString());
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
@@ -139,12 +138,12 @@ final class UploadFolder {
         return new State(upload, offset + data.length, target.toString());
     }
 
-    /** What begins there, as much as an answer has. */
+    /** Reads from an offset, up to the size limit of a response. */
     byte[] get(String upload, long offset) throws IOException {
         try (FileChannel in = FileChannel.open(find(upload), StandardOpenOption.READ)) {
             ByteBuffer part = ByteBuffer.allocate((int) Math.max(0, Math.min(in.size() - offset, MAX_ANSWER_BYTES)));
             while (part.hasRemaining() && in.read(part, offset + part.position()) >= 0) {
-                // On to the end.
+                // Read until the buffer is full or the file ends.
             }
             return part.array();
         }
@@ -155,13 +154,13 @@ final class UploadFolder {
                 (image, use) -> use.upload().equals(upload) ? new Use(upload, System.currentTimeMillis()) : use);
     }
 
-    /** It has that size: what is missing at its end is zero. */
+    /** Completes an upload, and pads the file with zeros to its final size. */
     State end(String upload, long sizeBytes) throws IOException {
         Path target = find(upload);
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
             if (sizeBytes < out.size() || sizeBytes > Manifest.MAX_SIZE_BYTES) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "a file of " + sizeBytes + " bytes of which " + out.size() + " are here");
+                        ErrorCode.CONFLICT, "cannot complete the upload with a size of " + sizeBytes + " bytes: the size must be from the " + out.size() + " bytes already received to " + Units.bytes(Manifest.MAX_SIZE_BYTES));
             }
             if (sizeBytes > out.size()) {
                 out.write(ByteBuffer.wrap(new byte[1]), sizeBytes - 1);
@@ -176,35 +175,35 @@ final class UploadFolder {
             return files.findFirst()
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
-                            "no upload " + upload + " is under way here: it was imported or given up meanwhile"));
+                            "upload " + upload + " does not exist on this node: it may have been imported or deleted"));
         }
     }
 
     private static String checked(String upload) {
         if (!upload.matches("[0-9a-f]{32}")) {
-            throw new ClusterException(ErrorCode.USAGE, "'" + upload + "' is the id of no upload");
+            throw new ClusterException(ErrorCode.USAGE, "'" + upload + "' is not a valid upload id");
         }
         return upload;
     }
 
-    /** Forgets one, whether it is there or not. */
+    /** Deletes an upload, if it exists. */
     synchronized void remove(String upload) throws IOException {
         FileTree.delete(folder.resolve(checked(upload)));
         images.values().removeIf(use -> use.upload().equals(upload));
     }
 
-    /** A file has been imported: it goes if it was brought here. */
+    /** Deletes an imported file if it was an upload. */
     void forget(Path file) {
         try {
             if (file.startsWith(folder)) {
                 remove(folder.relativize(file).getName(0).toString());
             }
         } catch (IOException e) {
-            LOG.warn("{} is left until it is old: {}", file, e.toString());
+            LOG.warn("cannot delete upload {} now; it will be deleted when it expires: {}", file, e.toString());
         }
     }
 
-    /** Removes what has not changed for so long. */
+    /** Deletes the uploads that have not changed for the given time. */
     synchronized void removeOld(Duration age) throws IOException {
         for (Path place : places()) {
             long newest = Files.getLastModifiedTime(place).toMillis();
@@ -230,9 +229,7 @@ final class UploadFolder {
         if (missing > 0) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "no room for " + file + " on the node's host: " + Units.bytes(missing)
-                            + " are missing on the disk of " + folder
-                            + "; free some space there, or name another node with --node");
+                    "not enough space to upload " + file + ": the node's disk at " + folder + " needs " + Units.bytes(missing) + " more. Free some space there, or choose another node with --node");
         }
     }
 }

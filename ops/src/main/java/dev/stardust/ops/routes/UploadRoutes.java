@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** What a node answers those who bring it files. */
+/** Handles the API requests for resumable file uploads to this node. */
 final class UploadRoutes {
     private final UploadFolder uploads;
     private final Supplier<Member> node;
@@ -26,7 +26,8 @@ final class UploadRoutes {
     }
 
     void addTo(Routes routes) {
-        // A part is written to memory, which takes less than to hand it on: each is done by the thread that has it.
+        // Parts are written on the request thread: a write to the page cache costs less than a handoff to another
+        // thread.
         routes.on(Uploads.BEGIN, call -> begin(call.body()))
                 .on(
                         Uploads.PUT,
@@ -59,7 +60,7 @@ final class UploadRoutes {
         return canRead(file) ? new State(null, 0, file.path()) : uploads.begin(file);
     }
 
-    /** Whether the same file is at that path here. */
+    /** Returns whether this host has the same file at the same path. */
     private static boolean canRead(Uploads.File file) {
         try {
             Path here = file.path() == null ? null : Path.of(file.path());
@@ -68,7 +69,7 @@ final class UploadRoutes {
                     && Files.isReadable(here)
                     && FileMark.of(here).equals(file.mark());
         } catch (IOException | InvalidPathException e) {
-            return false; // Whatever the reason, it can be sent.
+            return false; // Whatever the reason, the client can upload the file.
         }
     }
 

@@ -43,7 +43,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** VMs, wherever in the cluster they are. */
+/**
+ * Handles the API requests that list, inspect, start, stop and remove VMs, by forwarding them to each VM's host or to
+ * the scheduler.
+ */
 final class VmRoutes {
     private static final Duration QUICK = Duration.ofSeconds(10);
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(60);
@@ -66,7 +69,7 @@ final class VmRoutes {
                 .on(Vms.BALLOON, call -> setBalloon(call.word("vm"), call.body().target()));
     }
 
-    /** What a living host says; null if it does not answer in time. */
+    /** Returns a live host's report of its VMs, or null if it does not respond in time. */
     private CompletionStage<Map<String, VmView>> look(Member member, String host) {
         return member.hostDesk().look(host).exceptionally(failure -> null);
     }
@@ -114,7 +117,7 @@ final class VmRoutes {
         });
     }
 
-    /** What it starts, in words. */
+    /** Describes the VM's kernel for display. */
     private static String kernel(Picture picture, ResolvedSpec spec) {
         if (spec.linux() == null) {
             return spec.boot().kernel() == null
@@ -126,11 +129,11 @@ final class VmRoutes {
                 .filter(kernel -> kernel.getValue().image().manifest().equals(manifest))
                 .map(kernel -> kernel.getKey() + " (Linux " + kernel.getValue().version() + ")")
                 .findFirst()
-                .orElse("the Linux of its image");
+                .orElse("the kernel in its image");
     }
 
     private static String bootFile(String file) {
-        return StoredBootFile.named(file).isPresent() ? "the one in its bundle" : file;
+        return StoredBootFile.named(file).isPresent() ? "the file in its bundle" : file;
     }
 
     private static String image(Picture picture, String manifest) {
@@ -142,9 +145,9 @@ final class VmRoutes {
     }
 
     /**
-     * What one is made of.
+     * Describes a VM's configuration.
      *
-     * @param hypervisor what runs it, or null while nothing does
+     * @param hypervisor the hypervisor that runs the VM, or null if it is not running
      */
     static Made made(Picture picture, ResolvedSpec spec, String hypervisor) {
         Workload workload = spec.workload();
@@ -166,7 +169,9 @@ final class VmRoutes {
                 ports(spec, hypervisor));
     }
 
-    /** Where no address was asked for, QEMU takes loopback alone and our own networks all addresses. */
+    /**
+     * Without an explicit address, QEMU listens on loopback only, and Stardust's own networks listen on all addresses.
+     */
     private static List<Vms.Port> ports(ResolvedSpec spec, String hypervisor) {
         String usual = hypervisor == null ? null : hypervisor.startsWith("qemu") ? "127.0.0.1" : "0.0.0.0";
         return spec.networks().stream()
@@ -188,9 +193,9 @@ final class VmRoutes {
     }
 
     /**
-     * A VM as it is shown.
+     * Describes a VM's state.
      *
-     * @param told what its host says of its VMs, null if that says nothing
+     * @param told the host's report of its VMs, or null if the host did not respond
      */
     private static Vm describe(Member member, Picture picture, String name, Map<String, VmView> told) {
         String host = hostOf(picture, name);
@@ -220,24 +225,24 @@ final class VmRoutes {
                 restarts && known ? view.restarts() : null);
     }
 
-    /** Why a host says nothing of a VM. */
+    /** Explains why a host did not report a VM. */
     private static String silence(Member member, Picture picture, String host, boolean answers) {
         String name = picture.hostName(host);
         return switch (picture.stateOf(host)) {
-            case STOPPED -> "the node on host " + name + " was stopped; its VMs run on";
+            case STOPPED -> "the node on host " + name + " was stopped; its VMs keep running";
             case DEAD ->
                 "host " + name + " is dead: "
                         + member.whyLost(host)
                                 .map(why -> "its lease was " + why)
                                 .orElse("its lease ended");
-            case ALIVE -> answers ? "its host is taking stock" : "host " + name + " does not answer";
+            case ALIVE -> answers ? "its host has not reported it yet" : "host " + name + " does not respond";
         };
     }
 
     CompletionStage<Device[]> devices(String vm) {
         return node.get()
                 .<DeviceReports>askHostOf(
-                        vm, QUICK, "looking at the devices of " + vm, told -> new GuestRequest.LookAtDevices(vm, told))
+                        vm, QUICK, "reading the device state of " + vm, told -> new GuestRequest.LookAtDevices(vm, told))
                 .thenApply(reports -> {
                     if (!reports.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, reports.error());
@@ -261,7 +266,7 @@ final class VmRoutes {
     private CompletionStage<Ballooned> setBalloon(String vm, String target) {
         long targetMib = MemorySize.mib(target)
                 .orElseThrow(() -> new ClusterException(
-                        ErrorCode.USAGE, "a balloon's size is like 64MiB or 1GiB, not '" + target + "'"));
+                        ErrorCode.USAGE, "invalid balloon size '" + target + "': use a size such as 64MiB or 1GiB"));
         return node.get()
                 .<VmReply>askHostOf(
                         vm,
@@ -292,7 +297,7 @@ final class VmRoutes {
     }
 
     private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {
-        String what = verb.name().toLowerCase(Locale.ROOT) + " of VM " + vm;
+        String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
         return node.get()
                 .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, told -> new HostActor.Act(vm, verb, patienceS, cause, told))
                 .thenApply(reply -> {
@@ -301,7 +306,7 @@ final class VmRoutes {
                 });
     }
 
-    /** Shuts it down, and starts it from its disks. */
+    /** Shuts the VM down, then boots it from its disks. */
     CompletionStage<Named> reboot(String vm) {
         return act(vm, HostActor.Verb.END, null, StopCause.RECONFIGURATION).thenCompose(stopped -> start(vm));
     }

@@ -38,7 +38,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
-/** What is in volumes: kept, copied, brought in, taken back and given room. All of that is a manifest that a host makes or takes. */
+/**
+ * Reads and replaces the contents of volumes, for snapshots, exports, imports and resizes. Contents are passed to and
+ * from the volume's host as a manifest, a list of chunks.
+ */
 final class VolumeContentRoutes {
     private static final long BYTES_PER_MIB = 1 << 20;
     private static final int MOST_CLONES = 1_000;
@@ -91,7 +94,10 @@ final class VolumeContentRoutes {
                 .thenApply(kept -> describe(name, kept));
     }
 
-    /** Of a snapshot, or of a volume as it is now; a guest that writes to that has all written first. */
+    /**
+     * Returns the contents of a volume snapshot, or the current contents of a volume. A guest that writes to the volume
+     * flushes it first.
+     */
     private CompletionStage<VolumeSnapshot> content(Picture picture, String name) {
         if (VolumeRoutes.isSnapshot(name)) {
             return CompletableFuture.completedStage(VolumeRoutes.findSnapshot(picture, name));
@@ -119,11 +125,11 @@ final class VolumeContentRoutes {
                 .ask(
                         picture,
                         volume.host(),
-                        "working on volume " + name,
+                        "accessing volume " + name,
                         told -> new VolumeOrder(verb, name, volume.sizeMib(), content, told));
     }
 
-    /** Whether there is such a VM, and its disks can be frozen while it runs. */
+    /** Returns whether the VM exists and its disks can be snapshotted while it runs. */
     private static boolean canBeKept(Picture picture, String vm) {
         return vm != null
                 && picture.find(Kind.VMS, vm)
@@ -140,8 +146,7 @@ final class VolumeContentRoutes {
         if (picture.stateOf(host) != HostState.ALIVE) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the volume's host " + picture.hostName(host) + " "
-                            + picture.stateOf(host).words() + ": try again once that is back");
+                    "the volume's host " + picture.hostName(host) + " " + picture.stateOf(host).words() + ": try again when it is back");
         }
     }
 
@@ -160,7 +165,7 @@ final class VolumeContentRoutes {
     }
 
     private CompletionStage<Moment> enter(String volume, String wanted, VolumeSnapshot kept) {
-        return catalog().change("naming a snapshot of volume " + volume, picture -> {
+        return catalog().change("registering a snapshot of volume " + volume, picture -> {
             String name = freeName(picture, volume, wanted);
             return new Change<>(
                     List.of(picture.unchanged(Kind.VOLUME_SNAPSHOTS, name)),
@@ -180,7 +185,7 @@ final class VolumeContentRoutes {
         String name = begin + (wanted == null ? Long.toString(highest + 1) : wanted);
         if (taken.contains(name)) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "there is a snapshot " + name + " already: choose another name");
+                    ErrorCode.CONFLICT, "a snapshot named " + name + " already exists: choose another name");
         }
         return name;
     }
@@ -190,7 +195,7 @@ final class VolumeContentRoutes {
         if (names.isEmpty()
                 || names.size() > MOST_CLONES
                 || names.stream().filter(Objects::nonNull).distinct().count() < names.size()) {
-            throw new ClusterException(ErrorCode.USAGE, "clones need 1 to " + MOST_CLONES + " names, each another one");
+            throw new ClusterException(ErrorCode.USAGE, "cloning needs 1 to " + MOST_CLONES + " distinct names");
         }
         return catalog().current().thenCompose(picture -> {
             String near = picture.find(Kind.VOLUMES, of.replaceFirst("@.*", ""))
@@ -224,7 +229,7 @@ final class VolumeContentRoutes {
                 cause);
     }
 
-    /** Refuses what cannot be made, before any work is done for it. */
+    /** Validates the names and the host of new volumes before any work is done, and returns the host. */
     private String hostForNew(Picture picture, List<String> names, String wanted) {
         for (String name : names) {
             VolumeRoutes.requireRight(VolumeMount.wrongName(name));
@@ -232,15 +237,15 @@ final class VolumeContentRoutes {
         }
         String host = wanted == null ? node.get().identity().hostId() : picture.hostNamed(wanted);
         requireHost(picture, host);
-        // An older leader would write the entry again without what it began with.
+        // An older leader would rewrite the entry without the volume's initial contents.
         picture.living().forEach(each -> SnapshotDesk.requireKeeps(picture, each));
         return host;
     }
 
-    /** Its name first, so that no host has files which nothing names. */
+    /** Registers the volume before creating its files, so that no host has files without an entry. */
     private CompletionStage<Volume> make(Picture picture, String name, VolumeEntry volume) {
         return catalog()
-                .change("making volume " + name, now -> {
+                .change("creating volume " + name, now -> {
                     VolumeRoutes.requireNew(now, name);
                     VolumeRoutes.requireTakesVolumes(now, volume.host());
                     return put(now, name, volume.filled(false));
@@ -250,8 +255,7 @@ final class VolumeContentRoutes {
                         .exceptionally(failure -> {
                             throw new ClusterException(
                                     ErrorCode.REFUSED,
-                                    "volume " + name + " has not got its content (" + Causes.text(failure)
-                                            + "): 'stardust volume reset " + name + "' tries again");
+                                    "volume " + name + " was created, but its contents could not be written (" + Causes.text(failure) + "): run 'stardust volume reset " + name + "' to retry");
                         }));
     }
 
@@ -277,19 +281,17 @@ final class VolumeContentRoutes {
         VolumeEntry volume;
         try (DiskFile disk = DiskFile.open(file, Member.temporary(settings))) {
             if (!DiskContents.isExt(disk.path())) {
-                throw new IOException(file.getFileName()
-                        + " is no ext4 that fills its disk, as volumes are: give such a disk, a folder or a tar");
+                throw new IOException("cannot import " + file.getFileName() + " as a volume: it is not an ext4 filesystem that fills its disk. Use such a disk image, a" + " directory or a tar file");
             }
             if (DiskContents.isCutShort(disk.path())) {
                 throw new IOException(
-                        file.getFileName() + " ends before its file system does: copy or export it again");
+                        file.getFileName() + " is truncated (it is shorter than its filesystem): copy or export it again");
             }
             long neededMib =
                     Math.max(VolumeMount.LEAST_SIZE_MIB, (disk.expectedBytes() + BYTES_PER_MIB - 1) / BYTES_PER_MIB);
             int mostMib = wantedMib == 0 ? VolumeMount.MOST_SIZE_MIB : wantedMib;
             if (neededMib > mostMib) {
-                throw new IOException(file.getFileName() + " takes " + neededMib + " MiB, and the volume has " + mostMib
-                        + " at most");
+                throw new IOException("cannot import " + file.getFileName() + ": it needs " + neededMib + " MiB, but the volume is limited to " + mostMib + " MiB");
             }
             ChunkId content = new ImageImporter(node.get().chunks().tier())
                     .importImage(disk, false, job::progress)
@@ -309,7 +311,8 @@ final class VolumeContentRoutes {
             VolumeSnapshot target = to == null
                     ? VolumeSnapshot.now(volume.origin(), volume.sizeMib())
                     : VolumeRoutes.findSnapshot(picture, to);
-            // To grow by nothing keeps it too, and is refused while any VM has it, as going back would be.
+            // Growing by zero bytes saves the contents and, like the reset itself, is rejected while a VM uses the
+            // volume.
             CompletionStage<String> before = request.forget()
                     ? CompletableFuture.completedStage(null)
                     : ask(picture, Verb.GROW, name, volume, volume.origin())
@@ -328,18 +331,20 @@ final class VolumeContentRoutes {
             if (sizeMib < volume.sizeMib()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "volume " + name + " has " + volume.sizeMib()
-                                + " MiB and can only grow: copy its files into a smaller one");
+                        "cannot shrink volume " + name + ": it has " + volume.sizeMib() + " MiB and can only grow. Copy its files into a smaller volume instead");
             }
             return ask(picture, Verb.GROW, name, volume.sized(sizeMib), volume.origin())
                     .thenCompose(done -> grown(name, done, sizeMib));
         });
     }
 
-    /** After its host, which takes a volume that is larger than it is said to be, and no smaller one. */
+    /**
+     * Records the size after the host has grown the volume. A host accepts a volume that is larger than recorded, but
+     * not a smaller one.
+     */
     private CompletionStage<Volume> grown(String name, VolumeOrder.Done done, int sizeMib) {
         done.reply().orThrow();
-        return catalog().change("noting the size of volume " + name, picture -> {
+        return catalog().change("recording the size of volume " + name, picture -> {
             VolumeEntry volume = VolumeRoutes.find(picture, name);
             return put(
                     picture,

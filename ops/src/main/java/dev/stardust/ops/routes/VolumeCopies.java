@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Derives a volume's durability and the state of its copies from the cluster state. The copies are chunks in the ring,
- * so they are as complete as the ring's replication is.
+ * Derives a volume's durability and the health of its replicas from the cluster state. The replicas are ordinary
+ * chunks, so they are complete when the cluster's chunk replication is complete.
  */
 record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, VolumeEntry volume) {
     static final String LOCAL = "local";

@@ -21,7 +21,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Named volumes: each is on one host, which the registry names. */
+/**
+ * Handles the API requests that list, create and remove named volumes. Each volume is on one host, which the cluster
+ * state records.
+ */
 final class VolumeRoutes {
     private static final long BYTES_PER_MIB = 1 << 20;
 
@@ -70,7 +73,7 @@ final class VolumeRoutes {
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : sizeMib(request.size());
         boolean replicated = isReplicated(request.durability());
         Member member = node.get();
-        return member.catalog().change("making volume " + name, picture -> {
+        return member.catalog().change("creating volume " + name, picture -> {
             requireNew(picture, name);
             String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
             requireTakesVolumes(picture, host);
@@ -100,12 +103,12 @@ final class VolumeRoutes {
         if (picture.full().contains(host)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + picture.hostName(host) + " has a full disk: free space there, or name another by --host");
+                    "cannot create a volume on host " + picture.hostName(host) + ": it has a full disk. Free space there, or choose another host with --host");
         }
         if (picture.find(Kind.DRAINS, host).isPresent()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + picture.hostName(host) + " is drained and gets no volumes: name another by --host");
+                    "cannot create a volume on host " + picture.hostName(host) + ": it is drained. Choose another host with --host");
         }
     }
 
@@ -116,7 +119,7 @@ final class VolumeRoutes {
 
     static void requireNew(Picture picture, String name) {
         if (picture.volumes().containsKey(name)) {
-            throw new ClusterException(ErrorCode.CONFLICT, "there is a volume " + name + " already");
+            throw new ClusterException(ErrorCode.CONFLICT, "a volume named " + name + " already exists");
         }
     }
 

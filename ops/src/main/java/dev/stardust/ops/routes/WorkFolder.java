@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A folder for what an import has in between; it goes with all that is in it. */
+/** A temporary directory for an import or export. Closing it deletes the directory and its contents. */
 record WorkFolder(Path path) implements AutoCloseable {
     static WorkFolder make(Settings settings) throws IOException {
         return new WorkFolder(
