@@ -75,7 +75,10 @@ public final class ApiServer implements AutoCloseable {
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
         server.error(404, ctx -> {
             if (ctx.result() == null || ctx.result().isEmpty() || ctx.result().startsWith("Endpoint")) {
-                fail(ctx, new ClusterException(ErrorCode.NOT_FOUND, "unknown API route " + ctx.method() + " " + ctx.path()));
+                fail(
+                        ctx,
+                        new ClusterException(
+                                ErrorCode.NOT_FOUND, "unknown API route " + ctx.method() + " " + ctx.path()));
             }
         });
         routes.on(
@@ -95,7 +98,8 @@ public final class ApiServer implements AutoCloseable {
         } catch (RuntimeException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot listen on " + host + ":" + port + " (" + rootMessage(e) + "). Stop the other node if one is running, or choose other ports with --port-base");
+                    "cannot listen on " + host + ":" + port + " (" + rootMessage(e)
+                            + "). Stop the other node if one is running, or choose other ports with --port-base");
         }
     }
 
@@ -180,7 +184,8 @@ public final class ApiServer implements AutoCloseable {
                     new ClusterException(
                             ErrorCode.REFUSED,
                             door.tls().isPresent()
-                                    ? "this node requires TLS from other hosts. Copy authority.pem from its data directory next" + " to your token file. To join a node, use 'stardust cluster join' with --token"
+                                    ? "this node requires TLS from other hosts. Copy authority.pem from its data directory next"
+                                            + " to your token file. To join a node, use 'stardust cluster join' with --token"
                                     : "this node is not in a cluster yet, so it only accepts commands from its own host"));
             ctx.status(HttpStatus.FORBIDDEN).skipRemainingHandlers();
             return;
@@ -195,7 +200,8 @@ public final class ApiServer implements AutoCloseable {
                     ctx,
                     new ClusterException(
                             ErrorCode.REFUSED,
-                            "wrong or missing API token: pass the node's token file with --token-file or" + " STARDUST_TOKEN_FILE"));
+                            "wrong or missing API token: pass the node's token file with --token-file or"
+                                    + " STARDUST_TOKEN_FILE"));
             ctx.header("WWW-Authenticate", "Bearer")
                     .status(HttpStatus.UNAUTHORIZED)
                     .skipRemainingHandlers();

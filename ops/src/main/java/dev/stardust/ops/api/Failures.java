@@ -24,7 +24,8 @@ public final class Failures {
         if (cause instanceof TimeoutException) {
             return new ClusterException(
                     ErrorCode.TIMEOUT,
-                    "the request timed out" + (cause.getMessage() == null ? "" : ": " + cause.getMessage()) + ". Check the node's log for the cause");
+                    "the request timed out" + (cause.getMessage() == null ? "" : ": " + cause.getMessage())
+                            + ". Check the node's log for the cause");
         }
         if (diskFull(cause)) {
             return new ClusterException(

@@ -35,7 +35,8 @@ final class JobTable {
         synchronized (jobs) {
             Job job = jobs.get(id);
             if (job == null) {
-                throw new ClusterException(ErrorCode.NOT_FOUND, "job " + id + " does not exist: the node may have been restarted");
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND, "job " + id + " does not exist: the node may have been restarted");
             }
             return job;
         }
@@ -49,7 +50,9 @@ final class JobTable {
             }
         }
         if (jobs.size() >= MAX_JOBS) {
-            throw new ClusterException(ErrorCode.REFUSED, "this node is already running " + MAX_JOBS + " jobs, which is the limit: try again later");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this node is already running " + MAX_JOBS + " jobs, which is the limit: try again later");
         }
     }
 

@@ -73,7 +73,9 @@ final class OpenApi {
                 .putObject(operation.isLong() ? "202" : "200")
                 .put(
                         "description",
-                        operation.isLong() ? "The job was started. Poll GET /jobs/{job} for its result, whose schema is given in x-result." : "Done.");
+                        operation.isLong()
+                                ? "The job was started. Poll GET /jobs/{job} for its result, whose schema is given in x-result."
+                                : "Done.");
         content(told, "application/json", answer);
         if (operation.isLong()) {
             told.set("x-result", schema(operation.answer()));

@@ -136,7 +136,8 @@ final class Requests {
                     .filter(name -> name != null)
                     .collect(Collectors.joining("."));
             Class<?> wanted = e instanceof MismatchedInputException mismatch ? mismatch.getTargetType() : null;
-            throw usage("the request " + (field.isEmpty() ? "body" : "field '" + field + "'") + " must be " + words(wanted));
+            throw usage("the request " + (field.isEmpty() ? "body" : "field '" + field + "'") + " must be "
+                    + words(wanted));
         } catch (JsonProcessingException e) {
             throw noJson(e);
         }

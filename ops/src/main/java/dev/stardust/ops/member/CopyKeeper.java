@@ -109,7 +109,9 @@ final class CopyKeeper implements AutoCloseable {
             return SingleChunks.count(chunks.store(), copied, others);
         } catch (IOException e) {
             // The pass must still run: it replicates the readable chunks and reports the others.
-            LOG.warn("cannot scan the chunk store, so all chunks are counted as having only one replica: {}", e.getMessage());
+            LOG.warn(
+                    "cannot scan the chunk store, so all chunks are counted as having only one replica: {}",
+                    e.getMessage());
             return SingleChunks.count(chunks.store(), null, others);
         }
     }
@@ -145,7 +147,9 @@ final class CopyKeeper implements AutoCloseable {
                 .find(Kind.COPIES, host)
                 .filter(told -> !told.equals(now) || !isCountTold)
                 .isPresent()) {
-            catalog.change("recording replication progress", picture -> new Change<>(List.of(), List.of(count.put(host, now)), null))
+            catalog.change(
+                            "recording replication progress",
+                            picture -> new Change<>(List.of(), List.of(count.put(host, now)), null))
                     .toCompletableFuture()
                     .join();
             isCountTold = true;

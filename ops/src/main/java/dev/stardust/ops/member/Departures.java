@@ -66,7 +66,12 @@ public record Departures(Member member) {
             if (!vms.isEmpty() || !volumes.isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "host " + host + " still has " + Stream.concat(vms.stream().map(vm -> "VM " + vm), volumes.stream().map(volume -> "volume " + volume)).collect(Collectors.joining(", ")) + ": " + remedy);
+                        "host " + host + " still has "
+                                + Stream.concat(
+                                                vms.stream().map(vm -> "VM " + vm),
+                                                volumes.stream().map(volume -> "volume " + volume))
+                                        .collect(Collectors.joining(", "))
+                                + ": " + remedy);
             }
         }
     }
@@ -76,7 +81,8 @@ public record Departures(Member member) {
         if (Files.exists(data.resolve(LEFT))) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot use data directory " + data + ": its node has left its cluster. Start a node with an empty data directory (--data)");
+                    "cannot use data directory " + data
+                            + ": its node has left its cluster. Start a node with an empty data directory (--data)");
         }
     }
 
@@ -100,7 +106,10 @@ public record Departures(Member member) {
             if (mayHaveOnlyCopies(picture, member.chunks().currentRing(), host)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "cannot remove host " + name + ": it may have the only copies of some chunks. Start the nodes that are down and wait until" + " 'stardust cluster status' shows all copies in place, or add --force to accept the data" + " loss");
+                        "cannot remove host " + name
+                                + ": it may have the only copies of some chunks. Start the nodes that are down and wait until"
+                                + " 'stardust cluster status' shows all copies in place, or add --force to accept the data"
+                                + " loss");
             }
         }
         // Mark the host as removed first, so that it cannot rejoin during the next steps.
@@ -138,7 +147,8 @@ public record Departures(Member member) {
                 .ifPresent(vm -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "VM " + vm + " was migrating to " + picture.hostName(host) + " and may run there: restart the node on that host, or power the host off and add --force");
+                            "VM " + vm + " was migrating to " + picture.hostName(host)
+                                    + " and may run there: restart the node on that host, or power the host off and add --force");
                 });
     }
 
@@ -161,7 +171,9 @@ public record Departures(Member member) {
             HostAddress at = picture.hosts().get(host).address();
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot remove host " + picture.hostName(host) + ": it is alive. Drain it, then run 'stardust node leave --node " + at.host() + ":" + at.httpPort() + "'");
+                    "cannot remove host " + picture.hostName(host)
+                            + ": it is alive. Drain it, then run 'stardust node leave --node " + at.host() + ":"
+                            + at.httpPort() + "'");
         }
     }
 
@@ -181,13 +193,15 @@ public record Departures(Member member) {
             handOverChunks(self, wasDrained, progress);
         }
         try {
-            member.lease().close();
+            member.lease().stopRenewing();
             write(forgetting(current(), self));
             done(member.registry().removePeer(self, current().living()));
         } catch (CompletionException e) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
-                    Causes.text(e) + ". This host may still be a voter: keep it running and try again, or run 'stardust node rm " + self + "' on another host");
+                    Causes.text(e)
+                            + ". This host may still be a voter: keep it running and try again, or run 'stardust node rm "
+                            + self + "' on another host");
         }
         try {
             DurableFiles.replace(data.resolve(LEFT), new byte[0]);
@@ -212,12 +226,13 @@ public record Departures(Member member) {
                 throw new IOException("the drain of this host was cancelled");
             }
         } catch (IOException | RuntimeException e) {
-            done(member.joinRing());
+            done(member.lease().joinRing());
             if (!wasDrained) {
                 write(List.of(Kind.DRAINS.delete(self)));
             }
             throw new ClusterException(
-                    ErrorCode.REFUSED, Causes.text(e) + ". This host stays in the cluster: run 'stardust node leave' again");
+                    ErrorCode.REFUSED,
+                    Causes.text(e) + ". This host stays in the cluster: run 'stardust node leave' again");
         }
     }
 
@@ -228,7 +243,9 @@ public record Departures(Member member) {
         if (picture.hosts().size() == 1) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + name + " cannot leave: it is the last host of the cluster. To delete the cluster, remove its VMs," + " stop the node and delete its data directory");
+                    "host " + name
+                            + " cannot leave: it is the last host of the cluster. To delete the cluster, remove its VMs,"
+                            + " stop the node and delete its data directory");
         }
         picture.hosts().keySet().stream()
                 .filter(host -> !picture.living().contains(host))
@@ -236,15 +253,22 @@ public record Departures(Member member) {
                 .ifPresent(host -> {
                     throw new ClusterException(
                             ErrorCode.REFUSED,
-                            "cannot leave the cluster: host " + picture.hostName(host) + " " + picture.stateOf(host).words() + ". Start that host's node, or run 'stardust node rm " + picture.hostName(host) + "' first");
+                            "cannot leave the cluster: host " + picture.hostName(host) + " "
+                                    + picture.stateOf(host).words()
+                                    + ". Start that host's node, or run 'stardust node rm " + picture.hostName(host)
+                                    + "' first");
                 });
         Held.on(picture, self)
                 .requireNone(
                         name,
-                        "run 'stardust drain " + name + "' to move the running VMs. Clone the remaining VMs and volumes to another host, then" + " remove the originals");
+                        "run 'stardust drain " + name
+                                + "' to move the running VMs. Clone the remaining VMs and volumes to another host, then"
+                                + " remove the originals");
         if (picture.vms().keySet().stream()
                 .anyMatch(vm -> picture.goingTo(vm).filter(self::equals).isPresent())) {
-            throw new ClusterException(ErrorCode.CONFLICT, "host " + name + " cannot leave: a VM is migrating to it. Run 'stardust drain " + name + "' first");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "host " + name + " cannot leave: a VM is migrating to it. Run 'stardust drain " + name + "' first");
         }
     }
 

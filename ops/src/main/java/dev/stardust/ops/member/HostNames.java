@@ -64,7 +64,8 @@ public final class HostNames {
         if (picture.find(Kind.REMOVED, hostId).isPresent()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + name + " was removed from its cluster: start a node with an empty data directory (--data)");
+                    "host " + name
+                            + " was removed from its cluster: start a node with an empty data directory (--data)");
         }
         String holder = picture.all(Kind.HOST_NAMES).getOrDefault(name, hostId);
         if (!holder.equals(hostId) && !picture.hosts().containsKey(holder)) {

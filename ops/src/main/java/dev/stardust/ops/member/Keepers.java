@@ -13,8 +13,6 @@ import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -25,7 +23,7 @@ import java.util.concurrent.CompletionStage;
 public final class Keepers implements AutoCloseable {
     private final EventLog events;
     private final Fence fence;
-    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+    private final Components components = new Components();
     private HostCollection collection;
     private Collector collector;
 
@@ -47,19 +45,19 @@ public final class Keepers implements AutoCloseable {
     /** Starts the services that the actors depend on. */
     void serve(RaftRegistry registry, ChunkNode chunks, Path data) {
         collection = new HostCollection(registry, chunks, data);
-        opened.push(collection);
+        components.add(collection);
     }
 
     /** Starts the services that depend on the actors. */
     void begin(Member member) {
         if (fence != null) {
             fence.watch(() -> member.registry().voters().size());
-            opened.push(fence);
+            components.add(fence);
         }
-        opened.push(new Caretaker(member.identity().hostId(), member.catalog(), member.hostDesk(), events));
+        components.add(new Caretaker(member.identity().hostId(), member.catalog(), member.hostDesk(), events));
         collector = new Collector(member.registry(), member.catalog(), member.hosts(), events);
-        opened.push(collector);
-        opened.push(new VoterKeeper(member.registry(), member.catalog(), events));
+        components.add(collector);
+        components.add(new VoterKeeper(member.registry(), member.catalog(), events));
     }
 
     public EventLog events() {
@@ -76,7 +74,7 @@ public final class Keepers implements AutoCloseable {
 
     @Override
     public void close() {
-        Member.closeAll(opened);
+        components.close();
         events.close();
     }
 }

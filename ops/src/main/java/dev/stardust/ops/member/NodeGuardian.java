@@ -26,10 +26,14 @@ final class NodeGuardian {
     private static final long INVENTORY_LIMIT_S = 10;
 
     private final Member member;
+    private final VmRuntime vms;
+    private final MachineEvents machineEvents;
     private final CountDownLatch inventoryRead = new CountDownLatch(1);
 
-    NodeGuardian(Member member) {
+    NodeGuardian(Member member, VmRuntime vms, MachineEvents machineEvents) {
         this.member = member;
+        this.vms = vms;
+        this.machineEvents = machineEvents;
     }
 
     /**
@@ -46,8 +50,8 @@ final class NodeGuardian {
     Behavior<Command> create() {
         return Behaviors.setup(context -> {
             context.spawn(member.chunks().behavior(), ChunkShards.NAME);
-            ActorRef<HostActor.Command> host = context.spawn(member.hostBehavior(), HostActor.NAME);
-            ActorRef<Migrations.Command> migrations = context.spawn(member.migrationsBehavior(host), Migrations.NAME);
+            ActorRef<HostActor.Command> host = context.spawn(vms.hostBehavior(), HostActor.NAME);
+            ActorRef<Migrations.Command> migrations = context.spawn(vms.migrationsBehavior(host), Migrations.NAME);
             LargerDisks disks = new LargerDisks(() -> member);
             context.spawn(
                     Scheduler.create(
@@ -58,8 +62,8 @@ final class NodeGuardian {
                     Scheduler.NAME);
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
-            member.machineEvents().to(host, migrations);
-            member.inventory().whenComplete((steps, failure) -> {
+            machineEvents.to(host, migrations);
+            vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {
                     host.tell(new HostActor.TakeUp(steps));
                     inventoryRead.countDown();

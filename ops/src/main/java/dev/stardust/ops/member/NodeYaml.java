@@ -29,13 +29,16 @@ final class NodeYaml {
             root = new YAMLMapper().readTree(file.toFile());
         } catch (JsonProcessingException e) {
             throw new ClusterException(
-                    ErrorCode.USAGE, file + ":" + e.getLocation().getLineNr() + ": invalid YAML: " + e.getOriginalMessage());
+                    ErrorCode.USAGE,
+                    file + ":" + e.getLocation().getLineNr() + ": invalid YAML: " + e.getOriginalMessage());
         }
         for (Map.Entry<String, JsonNode> field : root.properties()) {
             if (!FIELDS.contains(field.getKey()) || !field.getValue().isValueNode()) {
                 throw new ClusterException(
                         ErrorCode.USAGE,
-                        file + ": unknown field '" + field.getKey() + "'. The valid fields, each with a single value, are " + FIELDS.stream().sorted().toList());
+                        file + ": unknown field '" + field.getKey()
+                                + "'. The valid fields, each with a single value, are "
+                                + FIELDS.stream().sorted().toList());
             }
             values.put(field.getKey(), field.getValue().asText());
         }

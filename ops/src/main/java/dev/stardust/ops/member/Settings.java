@@ -228,7 +228,8 @@ public record Settings(
         Map<String, String> flags = new HashMap<>();
         for (int i = 0; i < args.length; i++) {
             if (!FLAGS.contains(args[i])) {
-                throw usage("unknown flag " + args[i] + ". The valid flags are " + FLAGS.stream().sorted().toList());
+                throw usage("unknown flag " + args[i] + ". The valid flags are "
+                        + FLAGS.stream().sorted().toList());
             }
             if (args[i].equals("--insecure")) {
                 flags.put(args[i], "true");
@@ -266,7 +267,9 @@ public record Settings(
         if (!insecure && address(bind).isAnyLocalAddress()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "--bind " + bind + " is a wildcard address, which a TLS certificate cannot name. Use one of this host's" + " addresses, or add --insecure if you trust everyone on the network");
+                    "--bind " + bind
+                            + " is a wildcard address, which a TLS certificate cannot name. Use one of this host's"
+                            + " addresses, or add --insecure if you trust everyone on the network");
         }
     }
 

@@ -37,7 +37,8 @@ public final class StartSpace {
         if (leftMib < NEEDED_MIB) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot start the node: the disk that holds " + data + " is full (" + leftMib + " MiB free, " + NEEDED_MIB + " MiB needed). Free some space there. Running VMs keep running");
+                    "cannot start the node: the disk that holds " + data + " is full (" + leftMib + " MiB free, "
+                            + NEEDED_MIB + " MiB needed). Free some space there. Running VMs keep running");
         }
     }
 }

@@ -32,7 +32,9 @@ final class DataLock implements AutoCloseable {
         } catch (AccessDeniedException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "no permission to write to the data directory " + data + ": choose another with --data, or run 'sudo chown " + System.getProperty("user.name") + " " + data + "'");
+                    "no permission to write to the data directory " + data
+                            + ": choose another with --data, or run 'sudo chown " + System.getProperty("user.name")
+                            + " " + data + "'");
         }
         FileLock lock;
         try {
@@ -44,7 +46,8 @@ final class DataLock implements AutoCloseable {
             channel.close();
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "another node is using the data directory " + data + ": stop it ('stardust node inspect' shows its pid), or choose another directory with --data");
+                    "another node is using the data directory " + data
+                            + ": stop it ('stardust node inspect' shows its pid), or choose another directory with --data");
         }
         return new DataLock(channel);
     }

@@ -43,14 +43,17 @@ final class NodeKeys implements Door {
         Path file = settings.data().resolve(KEY_FILE);
         if (Files.exists(file)) {
             if (OwnerOnly.isExposed(file)) {
-                throw new ClusterException(ErrorCode.REFUSED, "the cluster's private key is readable by other users: run 'chmod 600 " + file + "'");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "the cluster's private key is readable by other users: run 'chmod 600 " + file + "'");
             }
             TlsStage stage = storedStage();
             try {
                 use(Authority.parse(Files.readString(file)), stage);
             } catch (IOException e) {
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "cannot load " + file + ": " + e.getMessage() + ". Copy the file from another node");
+                        ErrorCode.REFUSED,
+                        "cannot load " + file + ": " + e.getMessage() + ". Copy the file from another node");
             }
             certificateFiles().forEach(this::upgradeCertificate);
         }
@@ -156,7 +159,8 @@ final class NodeKeys implements Door {
         if (credentials == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "this cluster does not use TLS, so it has no join tokens: nodes join with a copy of its API" + " token file. Run 'stardust cluster secure' to enable TLS");
+                    "this cluster does not use TLS, so it has no join tokens: nodes join with a copy of its API"
+                            + " token file. Run 'stardust cluster secure' to enable TLS");
         }
         return credentials.authority();
     }
@@ -166,12 +170,17 @@ final class NodeKeys implements Door {
         if (credentials != null && stage().takesPlainText() && settings.needsTls()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "--bind " + settings.bind() + " is reachable from other hosts, but this host is only half switched to TLS: start the node" + " with --insecure once more, then run 'stardust cluster secure'");
+                    "--bind " + settings.bind()
+                            + " is reachable from other hosts, but this host is only half switched to TLS: start the node"
+                            + " with --insecure once more, then run 'stardust cluster secure'");
         }
         if (credentials == null && settings.needsTls()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "--bind " + settings.bind() + " is reachable from other hosts, but the cluster does not use TLS. Join a TLS cluster with" + " --token, or start the node with --insecure if you trust everyone on the network." + " 'stardust cluster secure' enables TLS");
+                    "--bind " + settings.bind()
+                            + " is reachable from other hosts, but the cluster does not use TLS. Join a TLS cluster with"
+                            + " --token, or start the node with --insecure if you trust everyone on the network."
+                            + " 'stardust cluster secure' enables TLS");
         }
     }
 

@@ -187,11 +187,14 @@ final class NodeService implements AutoCloseable {
         if (cluster.switching() != null && keys.credentials() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot join: the cluster is only half switched to TLS. Finish 'stardust cluster secure' on" + " a member, then join with --token and a token from 'stardust cluster token'");
+                    "cannot join: the cluster is only half switched to TLS. Finish 'stardust cluster secure' on"
+                            + " a member, then join with --token and a token from 'stardust cluster token'");
         }
         if (Boolean.TRUE.equals(cluster.tls()) && keys.credentials() == null) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "cannot join without --token: the cluster uses TLS. Run 'stardust cluster token' on a" + " member to get a join token");
+                    ErrorCode.REFUSED,
+                    "cannot join without --token: the cluster uses TLS. Run 'stardust cluster token' on a"
+                            + " member to get a join token");
         }
         seat.join(seat.identityIn(cluster.uuid(), sponsor.generation()), sponsor);
         return cluster.uuid();
@@ -223,7 +226,9 @@ final class NodeService implements AutoCloseable {
         if (!seat.identity().cluster().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "node " + settings.name() + " already belongs to cluster " + seat.identity().cluster() + ", so it cannot create or join another. To address a different node, use --node");
+                    "node " + settings.name() + " already belongs to cluster "
+                            + seat.identity().cluster()
+                            + ", so it cannot create or join another. To address a different node, use --node");
         }
     }
 

@@ -170,7 +170,8 @@ final class Recoveries implements AutoCloseable {
         if (!self.cluster().equals(source.cluster())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot restore the backup: it belongs to cluster " + source.cluster() + ", whose chunks this node does not have. Restore it on a host of that cluster");
+                    "cannot restore the backup: it belongs to cluster " + source.cluster()
+                            + ", whose chunks this node does not have. Restore it on a host of that cluster");
         }
         Map<String, String> others = peers.others(Picture.of(seat.state()));
         boolean knowsBetter = isLater(seat.state().revision(), self.generation(), source);
@@ -252,7 +253,8 @@ final class Recoveries implements AutoCloseable {
                     && answers(id, address)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot recover: the node at " + address + " runs an older Stardust, which cannot join a recovered cluster. Upgrade or stop it");
+                        "cannot recover: the node at " + address
+                                + " runs an older Stardust, which cannot join a recovered cluster. Upgrade or stop it");
             }
         });
     }
@@ -270,7 +272,8 @@ final class Recoveries implements AutoCloseable {
                 || living.stream().anyMatch(peer -> peer.standing().member())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "no recovery is needed: the cluster has a majority of its voters, or had one seconds ago." + " To remove a lost host, run 'stardust node rm HOST'");
+                    "no recovery is needed: the cluster has a majority of its voters, or had one seconds ago."
+                            + " To remove a lost host, run 'stardust node rm HOST'");
         }
     }
 
@@ -298,7 +301,8 @@ final class Recoveries implements AutoCloseable {
             if (System.nanoTime() - endNs > 0) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
-                        "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node" + " ls' and their logs");
+                        "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node"
+                                + " ls' and their logs");
             }
             Thread.sleep(LOOK_MS / 10);
         }

@@ -99,9 +99,11 @@ final class Seat implements AutoCloseable {
         return now().orElseThrow(() -> new ClusterException(
                 ErrorCode.REFUSED,
                 identity.cluster().isEmpty()
-                        ? "this node is in no cluster: run 'stardust cluster init' to create one, or 'stardust" + " cluster join MEMBER' to join one"
+                        ? "this node is in no cluster: run 'stardust cluster init' to create one, or 'stardust"
+                                + " cluster join MEMBER' to join one"
                         : waits
-                                ? "this node is waiting for a majority of the voters: start their nodes, or run 'stardust" + " cluster recover' if they are permanently lost"
+                                ? "this node is waiting for a majority of the voters: start their nodes, or run 'stardust"
+                                        + " cluster recover' if they are permanently lost"
                                 : "this node is still rejoining its cluster: try again in a few seconds"));
     }
 
@@ -117,8 +119,8 @@ final class Seat implements AutoCloseable {
             if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
-            LOG.warn(
-                    "this node is waiting for a majority of the voters; run 'stardust cluster recover' if they" + " are permanently lost");
+            LOG.warn("this node is waiting for a majority of the voters; run 'stardust cluster recover' if they"
+                    + " are permanently lost");
             waitForMajority();
         }
     }
@@ -133,10 +135,11 @@ final class Seat implements AutoCloseable {
      * an attempt to rejoin.
      */
     void expel() {
-        left.completeExceptionally(
-                new ClusterException(
-                        ErrorCode.REFUSED,
-                        "this host was removed from its cluster by 'stardust node rm', so the data directory " + settings.data() + " can no longer be used. Start a node with an empty data directory (--data), then run" + " 'stardust cluster join'"));
+        left.completeExceptionally(new ClusterException(
+                ErrorCode.REFUSED,
+                "this host was removed from its cluster by 'stardust node rm', so the data directory " + settings.data()
+                        + " can no longer be used. Start a node with an empty data directory (--data), then run"
+                        + " 'stardust cluster join'"));
         RaftRegistry open = registry;
         if (open != null && member == null) {
             open.close();

@@ -51,7 +51,8 @@ final class Securing {
         }
         int life = Objects.requireNonNullElse(seconds, USUAL_TOKEN_S);
         if (life < 1 || life > LONGEST_TOKEN_S) {
-            throw new ClusterException(ErrorCode.USAGE, "the lifetime of a join token must be from 1 second to 30 days");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the lifetime of a join token must be from 1 second to 30 days");
         }
         return new Clusters.Token(
                 JoinToken.of(admitting(), Instant.now().plusSeconds(life)).text());
@@ -83,7 +84,8 @@ final class Securing {
         if (keys.stage().takesPlainText()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "no host can join while the cluster is half switched to TLS: finish 'stardust cluster" + " secure' first");
+                    "no host can join while the cluster is half switched to TLS: finish 'stardust cluster"
+                            + " secure' first");
         }
         return authority;
     }
@@ -100,7 +102,8 @@ final class Securing {
         TlsStage stage = TlsStage.of(step.stage())
                 .filter(TlsStage.PLAIN::isBefore)
                 .orElseThrow(() -> new ClusterException(
-                        ErrorCode.USAGE, "the TLS stage must be accepts, speaks or requires, not '" + step.stage() + "'"));
+                        ErrorCode.USAGE,
+                        "the TLS stage must be accepts, speaks or requires, not '" + step.stage() + "'"));
         advance(step.sealed() == null || keys.credentials() != null ? keys.authority() : opened(step.sealed()), stage);
     }
 
@@ -115,7 +118,8 @@ final class Securing {
         }
         throw new ClusterException(
                 ErrorCode.REFUSED,
-                "host " + settings.name() + " cannot decrypt the cluster's key (" + why + "): run 'stardust cluster secure' again");
+                "host " + settings.name() + " cannot decrypt the cluster's key (" + why
+                        + "): run 'stardust cluster secure' again");
     }
 
     /**

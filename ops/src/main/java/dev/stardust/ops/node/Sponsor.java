@@ -63,7 +63,9 @@ interface Sponsor {
             throw new ClusterException(
                     code,
                     e.getMessage().contains("API token")
-                            ? "cannot join: the cluster has a different API token than this node. Run 'stardust cluster" + " token' on a member and pass its output with --token. For a cluster without TLS, copy a" + " member's token file to this node and restart the node"
+                            ? "cannot join: the cluster has a different API token than this node. Run 'stardust cluster"
+                                    + " token' on a member and pass its output with --token. For a cluster without TLS, copy a"
+                                    + " member's token file to this node and restart the node"
                             : e.getMessage()
                                     .replaceFirst(
                                             "(check|start one with .*) --node$",

@@ -151,7 +151,8 @@ final class TlsSwitch {
                 .ifPresent(host -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "the switch to TLS was started on host " + now.hostName(host) + ": run 'stardust cluster secure' there");
+                            "the switch to TLS was started on host " + now.hostName(host)
+                                    + ": run 'stardust cluster secure' there");
                 });
     }
 
@@ -182,7 +183,9 @@ final class TlsSwitch {
             if (System.nanoTime() - endNs > 0) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
-                        "the switch to TLS has stopped, because these hosts do not respond or have not rejoined the" + " cluster: " + String.join(", ", names(unwell.stream())) + ". Check their logs, start the nodes that are down, and run 'stardust cluster secure' again");
+                        "the switch to TLS has stopped, because these hosts do not respond or have not rejoined the"
+                                + " cluster: " + String.join(", ", names(unwell.stream()))
+                                + ". Check their logs, start the nodes that are down, and run 'stardust cluster secure' again");
             }
             Thread.sleep(LOOK_MS);
         }
@@ -238,7 +241,8 @@ final class TlsSwitch {
             if (peer.standing().tls() == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + picture.hostName(peer.host()) + " runs an older Stardust, which cannot switch to TLS in stages: upgrade it first");
+                        "host " + picture.hostName(peer.host())
+                                + " runs an older Stardust, which cannot switch to TLS in stages: upgrade it first");
             }
             // A host that claims a later stage without showing a certificate is queried over TLS next time.
             if (stageOf(peer) == TlsStage.PLAIN) {
@@ -264,7 +268,8 @@ final class TlsSwitch {
         } catch (CliException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the switch to TLS stopped at host " + picture.hostName(host.host()) + " (run 'stardust cluster secure' again to resume it): " + e.getMessage());
+                    "the switch to TLS stopped at host " + picture.hostName(host.host())
+                            + " (run 'stardust cluster secure' again to resume it): " + e.getMessage());
         }
     }
 

@@ -15,8 +15,8 @@ public final class Api {
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
 
-    public static final Operation<Void, JobState> JOB =
-            Operation.get("/jobs/{job}", JobState.class, "Return the state, progress and result of a long-running job.");
+    public static final Operation<Void, JobState> JOB = Operation.get(
+            "/jobs/{job}", JobState.class, "Return the state, progress and result of a long-running job.");
 
     /** The query parameter that asks what a request would do, without doing it. */
     public static final String DRY_RUN = "dry-run";

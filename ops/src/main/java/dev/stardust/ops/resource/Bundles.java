@@ -10,15 +10,24 @@ public final class Bundles {
                     "/bundles",
                     Pack.class,
                     Contents.class,
-                    "Prepare a VM or snapshot for export, and return the description from which the client" + " writes a bundle file.")
-            .asJob();
+                    "Prepare a VM or snapshot for export, and return the description from which the client"
+                            + " writes a bundle file.")
+            .asJob()
+            .withDownloadGcHold();
     public static final Operation<byte[], Chunks> CHUNKS = Operation.post(
-            "/chunks",
-            byte[].class,
-            Chunks.class,
-            "Download up to 64 chunks. The body lists their ids, 32 bytes each. The response has each" + " chunk's length (u32, big-endian) and bytes.");
+                    "/chunks",
+                    byte[].class,
+                    Chunks.class,
+                    "Download up to 64 chunks. The body lists their ids, 32 bytes each. The response has each"
+                            + " chunk's length (u32, big-endian) and bytes.")
+            .withoutAudit()
+            .withDownloadGcHold();
     public static final Operation<File, Checked> CHECK = Operation.post(
-            "/bundles/check", File.class, Checked.class, "Return the signer of a bundle file and the name of the VM in it.");
+                    "/bundles/check",
+                    File.class,
+                    Checked.class,
+                    "Return the signer of a bundle file and the name of the VM in it.")
+            .withoutAudit();
     public static final Operation<Run, Deployments.Plan> RUN = Operation.post(
                     "/bundles/run",
                     Run.class,

@@ -7,58 +7,90 @@ import java.util.List;
  */
 public final class Clusters {
     public static final Operation<Lifetime, Token> TOKEN = Operation.post(
-            "/cluster/tokens",
-            Lifetime.class,
-            Token.class,
-            "Create a join token, with which new nodes join a cluster that uses TLS.");
+                    "/cluster/tokens",
+                    Lifetime.class,
+                    Token.class,
+                    "Create a join token, with which new nodes join a cluster that uses TLS.")
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Token, Keys> ENROL = Operation.post(
-            "/cluster/enrol",
-            Token.class,
-            Keys.class,
-            "Exchange a join token for the cluster's certificate authority and API token. A joining" + " node calls this over TLS, without an API token.");
+                    "/cluster/enrol",
+                    Token.class,
+                    Keys.class,
+                    "Exchange a join token for the cluster's certificate authority and API token. A joining"
+                            + " node calls this over TLS, without an API token.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Secured> SECURE = Operation.post(
                     "/cluster/secure",
                     Void.class,
                     Secured.class,
                     "Switch all nodes to TLS, one at a time. VMs keep running.")
-            .asJob();
+            .asJob()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Offer> OFFER = Operation.post(
-            "/cluster/secure/offer",
-            Void.class,
-            Offer.class,
-            "Return a one-time public key for encrypting the certificate authority. Called by the node" + " that switches the cluster to TLS.");
+                    "/cluster/secure/offer",
+                    Void.class,
+                    Offer.class,
+                    "Return a one-time public key for encrypting the certificate authority. Called by the node"
+                            + " that switches the cluster to TLS.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Step, Named> STEP = Operation.post(
-            "/cluster/secure/step",
-            Step.class,
-            Named.class,
-            "Advance this node to a later TLS stage. Called by the node that switches the cluster to TLS.");
+                    "/cluster/secure/step",
+                    Step.class,
+                    Named.class,
+                    "Advance this node to a later TLS stage. Called by the node that switches the cluster to TLS.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Named> SETTLE = Operation.post(
-            "/cluster/secure/end",
-            Void.class,
-            Named.class,
-            "Re-enable fencing, which was suspended during the switch to TLS. Called by the node that" + " ran the switch.");
+                    "/cluster/secure/end",
+                    Void.class,
+                    Named.class,
+                    "Re-enable fencing, which was suspended during the switch to TLS. Called by the node that"
+                            + " ran the switch.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Keys, Named> ADOPT = Operation.post(
-            "/cluster/authority",
-            Keys.class,
-            Named.class,
-            "Install the certificate authority and require TLS. Without an authority, only suspend" + " fencing for a planned loss of quorum. Called by another node.");
+                    "/cluster/authority",
+                    Keys.class,
+                    Named.class,
+                    "Install the certificate authority and require TLS. Without an authority, only suspend"
+                            + " fencing for a planned loss of quorum. Called by another node.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Standing> STANDING = Operation.get(
             "/cluster/standing",
             Standing.class,
-            "Return the generation and revision of this node's copy of the cluster state, even without" + " a quorum. With ?host=ID, also report whether that host was removed.");
-    public static final Operation<Void, Backup> BACKUP =
-            Operation.get("/cluster/backup", Backup.class, "Return a backup of this node's copy of the cluster state. It contains no disk or memory data.");
+            "Return the generation and revision of this node's copy of the cluster state, even without"
+                    + " a quorum. With ?host=ID, also report whether that host was removed.");
+    public static final Operation<Void, Backup> BACKUP = Operation.get(
+            "/cluster/backup",
+            Backup.class,
+            "Return a backup of this node's copy of the cluster state. It contains no disk or memory data.");
     public static final Operation<Recover, Recovery> RECOVER = Operation.post(
                     "/cluster/recover",
                     Recover.class,
                     Recovery.class,
-                    "Rebuild the cluster state with the reachable hosts, from their newest copy or from a" + " backup. Unless 'confirmed' is true, only report what would happen.")
-            .asJob();
+                    "Rebuild the cluster state with the reachable hosts, from their newest copy or from a"
+                            + " backup. Unless 'confirmed' is true, only report what would happen.")
+            .asJob()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Nodes.Join, Named> REJOIN = Operation.post(
-            "/cluster/rejoin",
-            Nodes.Join.class,
-            Named.class,
-            "Make this node join the cluster state that another member is rebuilding. Called by that" + " member during a recovery.");
+                    "/cluster/rejoin",
+                    Nodes.Join.class,
+                    Named.class,
+                    "Make this node join the cluster state that another member is rebuilding. Called by that"
+                            + " member during a recovery.")
+            .withoutQuorum()
+            .withoutGcHold();
 
     private Clusters() {}
 

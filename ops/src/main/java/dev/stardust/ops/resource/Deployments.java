@@ -8,27 +8,40 @@ import java.util.Map;
  * {@code X-File-Name}.
  */
 public final class Deployments {
-    public static final Operation<String, Valid> VALIDATE =
-            postFile("/deployments/validate", Valid.class, "Validate a deployment file against the cluster, without deploying it.");
-    public static final Operation<String, Plan> PLAN =
-            postFile("/deployments/plan", Plan.class, "Report what deploying a file would do to each VM.");
+    public static final Operation<String, Valid> VALIDATE = postFile(
+                    "/deployments/validate",
+                    Valid.class,
+                    "Validate a deployment file against the cluster, without deploying it.")
+            .withoutAudit();
+    public static final Operation<String, Plan> PLAN = postFile(
+                    "/deployments/plan", Plan.class, "Report what deploying a file would do to each VM.")
+            .withoutAudit();
     public static final Operation<String, Plan> DEPLOY = postFile(
                     "/deployments",
                     Plan.class,
-                    "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM," + " reset that VM's disks to its images. With ?dry-run=true, return the plan and change" + " nothing.")
+                    "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM,"
+                            + " reset that VM's disks to its images. With ?dry-run=true, return the plan and change"
+                            + " nothing.")
             .asJob();
 
     public static final Operation<String, Plan> KEEP_PLAN = postFile(
-            "/plans",
-            Plan.class,
-            "Report what deploying a file would do, and store that plan under an id for one hour. Takes" + " the same options as POST /deployments.");
+                    "/plans",
+                    Plan.class,
+                    "Report what deploying a file would do, and store that plan under an id for one hour. Takes"
+                            + " the same options as POST /deployments.")
+            .withoutAudit();
     public static final Operation<Void, Plan> APPLY = Operation.post(
-                    "/plans/{plan}", Void.class, Plan.class, "Apply a stored plan. Nothing is changed if the plan is out of date.")
+                    "/plans/{plan}",
+                    Void.class,
+                    Plan.class,
+                    "Apply a stored plan. Nothing is changed if the plan is out of date.")
             .asJob();
     public static final Operation<Void, Summary[]> LIST =
             Operation.get("/deployments", Summary[].class, "List all deployments.");
-    public static final Operation<Void, Details> GET =
-            Operation.get("/deployments/{deployment}", Details.class, "Return a deployment with its VMs, revision history and quota.");
+    public static final Operation<Void, Details> GET = Operation.get(
+            "/deployments/{deployment}",
+            Details.class,
+            "Return a deployment with its VMs, revision history and quota.");
     public static final Operation<Scale, Plan> SCALE = Operation.post(
                     "/deployments/{deployment}/scale",
                     Scale.class,
@@ -49,7 +62,8 @@ public final class Deployments {
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/deployments/{deployment}",
                     Named.class,
-                    "Remove a deployment with its VMs and history, but keep its volumes. Running VMs require" + " ?force=true.")
+                    "Remove a deployment with its VMs and history, but keep its volumes. Running VMs require"
+                            + " ?force=true.")
             .withFlag("force")
             .asJob();
 

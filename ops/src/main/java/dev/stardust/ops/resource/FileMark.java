@@ -19,7 +19,8 @@ public final class FileMark {
 
     /** Returns the fingerprint of a file or directory. Symbolic links are followed. */
     public static String of(Path file) throws IOException {
-        if (HostSystem.HERE == HostSystem.WINDOWS) { // Windows has no inode change time, but a copy has a different creation time.
+        if (HostSystem.HERE
+                == HostSystem.WINDOWS) { // Windows has no inode change time, but a copy has a different creation time.
             return new TreeMap<>(Files.readAttributes(file, "creationTime,lastModifiedTime,size"))
                     .values()
                     .toString();

@@ -13,30 +13,54 @@ public final class Guests {
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
             "/vms/{vm}/logs/offset",
             Log.class,
-            "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of" + " the Unix epoch.");
+            "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of"
+                    + " the Unix epoch.");
     public static final Operation<Typed, Printed> CONSOLE = Operation.post(
-            "/vms/{vm}/console",
-            Typed.class,
-            Printed.class,
-            "Send input to the VM's console, and return the output since the session's last request.");
+                    "/vms/{vm}/console",
+                    Typed.class,
+                    Printed.class,
+                    "Send input to the VM's console, and return the output since the session's last request.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Order, Output> BEGIN = Operation.post(
-            "/vms/{vm}/sessions",
-            Order.class,
-            Output.class,
-            "Start a command in the guest. Without a command, attach to the VM's main command.");
+                    "/vms/{vm}/sessions",
+                    Order.class,
+                    Output.class,
+                    "Start a command in the guest. Without a command, attach to the VM's main command.")
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Input, Output> INPUT = Operation.post(
-            "/vms/{vm}/sessions/{session}/input", Input.class, Output.class, "Send input, a signal or a terminal size to the command of a session, or close the session.");
+                    "/vms/{vm}/sessions/{session}/input",
+                    Input.class,
+                    Output.class,
+                    "Send input, a signal or a terminal size to the command of a session, or close the session.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Output> OUTPUT = Operation.post(
-            "/vms/{vm}/sessions/{session}/output",
-            Void.class,
-            Output.class,
-            "Return new output from the command of a session. Waits up to one second if there is none.");
+                    "/vms/{vm}/sessions/{session}/output",
+                    Void.class,
+                    Output.class,
+                    "Return new output from the command of a session. Waits up to one second if there is none.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Signal, Named> SIGNAL = Operation.post(
-            "/vms/{vm}/signal", Signal.class, Named.class, "Send a signal to the VM's main command.");
-    public static final Operation<Copy, Part> COPY =
-            Operation.post("/vms/{vm}/copies", Copy.class, Part.class, "Start copying a file to or from the guest.");
-    public static final Operation<Step, Part> STEP =
-            Operation.post("/vms/{vm}/copies/{copy}", Step.class, Part.class, "Transfer the next part of a file copy, or finish or close the copy.");
+                    "/vms/{vm}/signal", Signal.class, Named.class, "Send a signal to the VM's main command.")
+            .withoutQuorum();
+    public static final Operation<Copy, Part> COPY = Operation.post(
+                    "/vms/{vm}/copies", Copy.class, Part.class, "Start copying a file to or from the guest.")
+            .withoutQuorum()
+            .withoutGcHold();
+    public static final Operation<Step, Part> STEP = Operation.post(
+                    "/vms/{vm}/copies/{copy}",
+                    Step.class,
+                    Part.class,
+                    "Transfer the next part of a file copy, or finish or close the copy.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
 
     private Guests() {}
 

@@ -9,9 +9,11 @@ import java.util.Map;
 /** The API operations for disk images, kernels and bases. A base is a saved template of a running VM. */
 public final class Images {
     public static final Operation<Void, Image[]> LIST = Operation.get(
-            "/images", Image[].class, "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.");
-    public static final Operation<Void, Inspected> INSPECT =
-            Operation.get("/images/{image}", Inspected.class, "Return an image with its origin and the VMs and bases that use it.");
+            "/images",
+            Image[].class,
+            "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.");
+    public static final Operation<Void, Inspected> INSPECT = Operation.get(
+            "/images/{image}", Inspected.class, "Return an image with its origin and the VMs and bases that use it.");
     public static final Operation<Named, Named> TAG = Operation.post(
                     "/images/{image}/tags",
                     Named.class,
@@ -24,7 +26,8 @@ public final class Images {
     public static final Operation<Void, Sought> SEEK = Operation.get(
             "/registries/seek",
             Sought.class,
-            "Resolve the image name in ?name= to a local image, or to the registries that it would be" + " pulled from. With &remote=true, ignore the names of local images.");
+            "Resolve the image name in ?name= to a local image, or to the registries that it would be"
+                    + " pulled from. With &remote=true, ignore the names of local images.");
     public static final Operation<Pull, Imported> PULL = Operation.post(
                     "/images/pull", Pull.class, Imported.class, "Pull an image from an image registry.")
             .asJob();
@@ -35,33 +38,41 @@ public final class Images {
                     "/images/{image}/archive",
                     Void.class,
                     Archive.class,
-                    "Write a container image to a Docker archive on the node. The client downloads and removes" + " it through /uploads.")
+                    "Write a container image to a Docker archive on the node. The client downloads and removes"
+                            + " it through /uploads.")
             .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/images/{image}",
                     Named.class,
-                    "Remove an image. VMs that were created from it keep their disks. With ?unused=true, fail" + " if the image is in use.")
+                    "Remove an image. VMs that were created from it keep their disks. With ?unused=true, fail"
+                            + " if the image is in use.")
             .withFlag("unused");
-    public static final Operation<Void, Kernel[]> KERNELS = Operation.get("/kernels", Kernel[].class, "List all kernels.");
+    public static final Operation<Void, Kernel[]> KERNELS =
+            Operation.get("/kernels", Kernel[].class, "List all kernels.");
     public static final Operation<KernelImport, Kernel> IMPORT_KERNEL = Operation.post(
-                    "/kernels",
-                    KernelImport.class,
-                    Kernel.class,
-                    "Import a kernel from a file on the node's host.")
+                    "/kernels", KernelImport.class, Kernel.class, "Import a kernel from a file on the node's host.")
             .asJob();
     public static final Operation<Void, Named> SET_DEFAULT_KERNEL = Operation.post(
-            "/kernels/{kernel}/default", Void.class, Named.class, "Set the default kernel, which boots images that do not specify one.");
+            "/kernels/{kernel}/default",
+            Void.class,
+            Named.class,
+            "Set the default kernel, which boots images that do not specify one.");
     public static final Operation<Void, Named> REMOVE_KERNEL = Operation.delete(
                     "/kernels/{kernel}",
                     Named.class,
                     "Remove a kernel that no image uses. Removing the default kernel requires ?force=true.")
             .withFlag("force");
-    public static final Operation<Void, Base[]> BASES = Operation.get("/bases", Base[].class, "List all bases (saved templates of running VMs).");
+    public static final Operation<Void, Base[]> BASES =
+            Operation.get("/bases", Base[].class, "List all bases (saved templates of running VMs).");
     public static final Operation<Save, Saved> SAVE_BASE = Operation.post(
-                    "/bases", Save.class, Saved.class, "Save a VM's memory, devices and disks as a base (a template for new VMs) once the guest" + " prints a given line.")
+                    "/bases",
+                    Save.class,
+                    Saved.class,
+                    "Save a VM's memory, devices and disks as a base (a template for new VMs) once the guest"
+                            + " prints a given line.")
             .asJob();
-    public static final Operation<Void, Named> REMOVE_BASE =
-            Operation.delete("/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.");
+    public static final Operation<Void, Named> REMOVE_BASE = Operation.delete(
+            "/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.");
 
     private Images() {}
 

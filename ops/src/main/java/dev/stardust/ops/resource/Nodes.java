@@ -4,21 +4,31 @@ import java.util.List;
 
 /** The API operations for nodes and cluster membership: status, join, drain and removal. */
 public final class Nodes {
-    public static final Operation<Void, Self> SELF = Operation.get("/node", Self.class, "Return the identity and state of the node that receives the request.");
+    public static final Operation<Void, Self> SELF =
+            Operation.get("/node", Self.class, "Return the identity and state of the node that receives the request.");
     public static final Operation<Void, Memory> MEMORY =
             Operation.get("/node/memory", Memory.class, "Return the host memory that the node and its VMs use.");
     public static final Operation<Void, Made> INIT = Operation.post(
                     "/cluster/init",
                     Void.class,
                     Made.class,
-                    "Create a cluster with this node as its only member. TLS is enabled with ?secure=true, or" + " if the node listens on a non-loopback address without --insecure.")
-            .withFlag("secure");
-    public static final Operation<Join, Made> JOIN =
-            Operation.post("/cluster/join", Join.class, Made.class, "Join this node to the cluster of an existing member.");
+                    "Create a cluster with this node as its only member. TLS is enabled with ?secure=true, or"
+                            + " if the node listens on a non-loopback address without --insecure.")
+            .withFlag("secure")
+            .withoutGcHold();
+    public static final Operation<Join, Made> JOIN = Operation.post(
+                    "/cluster/join", Join.class, Made.class, "Join this node to the cluster of an existing member.")
+            .withoutGcHold();
     public static final Operation<Newcomer, Admitted> ADMIT = Operation.post(
-            "/cluster/admit", Newcomer.class, Admitted.class, "Add a node to the cluster. Called by the joining node.");
-    public static final Operation<Void, Cluster> CLUSTER =
-            Operation.get("/cluster", Cluster.class, "Return the cluster's status: leader, replication, and numbers of hosts, VMs and images.");
+                    "/cluster/admit",
+                    Newcomer.class,
+                    Admitted.class,
+                    "Add a node to the cluster. Called by the joining node.")
+            .withoutGcHold();
+    public static final Operation<Void, Cluster> CLUSTER = Operation.get(
+            "/cluster",
+            Cluster.class,
+            "Return the cluster's status: leader, replication, and numbers of hosts, VMs and images.");
     public static final Operation<Void, Host[]> HOSTS =
             Operation.get("/nodes", Host[].class, "List the hosts of the cluster.");
 
@@ -27,10 +37,13 @@ public final class Nodes {
             Deadline.class,
             Drain.class,
             "Drain a host: place no new VMs on it, and move its running VMs to other hosts.");
-    public static final Operation<Void, Drain> DRAINING =
-            Operation.get("/nodes/{host}/drain", Drain.class, "Return the progress of a drain: the VMs that are still on the host.");
-    public static final Operation<Void, Named> READY =
-            Operation.delete("/nodes/{host}/drain", Named.class, "Cancel the drain of a host, so that VMs can be placed on it again.");
+    public static final Operation<Void, Drain> DRAINING = Operation.get(
+                    "/nodes/{host}/drain",
+                    Drain.class,
+                    "Return the progress of a drain: the VMs that are still on the host.")
+            .withQuorum();
+    public static final Operation<Void, Named> READY = Operation.delete(
+            "/nodes/{host}/drain", Named.class, "Cancel the drain of a host, so that VMs can be placed on it again.");
     public static final Operation<Void, Removed> REMOVE = Operation.delete(
                     "/nodes/{host}",
                     Removed.class,
@@ -40,8 +53,10 @@ public final class Nodes {
                     "/cluster/leave",
                     Void.class,
                     Named.class,
-                    "Remove this node from the cluster and stop it. Its chunks and its Raft vote move to other" + " nodes first.")
-            .asJob();
+                    "Remove this node from the cluster and stop it. Its chunks and its Raft vote move to other"
+                            + " nodes first.")
+            .asJob()
+            .withoutGcHold();
 
     /** The value of {@link Cluster#leader} when the responding node knows no leader. */
     public static final String NO_LEADER = "none";

@@ -8,8 +8,8 @@ import java.util.List;
 public final class Snapshots {
     public static final Operation<Void, Snapshot[]> LIST =
             Operation.get("/snapshots", Snapshot[].class, "List all snapshots, oldest first.");
-    public static final Operation<Void, Inspected> INSPECT =
-            Operation.get("/snapshots/{snapshot}", Inspected.class, "Return a snapshot with the configuration of its VM.");
+    public static final Operation<Void, Inspected> INSPECT = Operation.get(
+            "/snapshots/{snapshot}", Inspected.class, "Return a snapshot with the configuration of its VM.");
     public static final Operation<Create, Snapshot> CREATE = Operation.post(
                     "/vms/{vm}/snapshots",
                     Create.class,
@@ -20,13 +20,15 @@ public final class Snapshots {
                     "/vms/{vm}/restore",
                     Restore.class,
                     Restored.class,
-                    "Restore a VM to one of its snapshots. Its current state is first saved as another" + " snapshot, unless 'forget' is true.")
+                    "Restore a VM to one of its snapshots. Its current state is first saved as another"
+                            + " snapshot, unless 'forget' is true.")
             .asJob();
     public static final Operation<Reset, Restored> RESET = Operation.post(
                     "/vms/{vm}/reset",
                     Reset.class,
                     Restored.class,
-                    "Reset a VM to the state in which it was created. Its current state is first saved as a" + " snapshot, unless 'forget' is true.")
+                    "Reset a VM to the state in which it was created. Its current state is first saved as a"
+                            + " snapshot, unless 'forget' is true.")
             .asJob();
     public static final Operation<Clone, Deployments.Plan> CLONE = Operation.post(
                     "/clones",
@@ -35,8 +37,12 @@ public final class Snapshots {
                     "Start clones of a VM or snapshot. All clones continue from the same saved state.")
             .asJob();
     public static final Operation<Compared, Diff> DIFF = Operation.post(
-                    "/snapshots/{snapshot}/diff", Compared.class, Diff.class, "Compare a snapshot with another snapshot or with its VM's current disks.")
-            .asJob();
+                    "/snapshots/{snapshot}/diff",
+                    Compared.class,
+                    Diff.class,
+                    "Compare a snapshot with another snapshot or with its VM's current disks.")
+            .asJob()
+            .withoutAudit();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/snapshots/{snapshot}",
                     Named.class,
@@ -47,7 +53,10 @@ public final class Snapshots {
             "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protect a snapshot from removal.");
 
     public static final Operation<Void, Named> UNPROTECT = Operation.post(
-            "/snapshots/{snapshot}/unprotect", Void.class, Named.class, "Allow a protected snapshot to be removed again.");
+            "/snapshots/{snapshot}/unprotect",
+            Void.class,
+            Named.class,
+            "Allow a protected snapshot to be removed again.");
 
     /** The note of a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";

@@ -11,24 +11,33 @@ public final class Upkeep {
     public static final Operation<Void, Events> EVENTS = Operation.get(
             "/events",
             Events.class,
-            "Return the latest events of all live hosts. Use ?name= to select one VM, deployment or" + " host, ?after=CURSOR for newer events, and ?after=all to start at the oldest.");
-    public static final Operation<Void, Explanation> EXPLAIN =
-            Operation.get("/vms/{vm}/explanation", Explanation.class, "Explain why a VM is on its host, or why it is waiting.");
+            "Return the latest events of all live hosts. Use ?name= to select one VM, deployment or"
+                    + " host, ?after=CURSOR for newer events, and ?after=all to start at the oldest.");
+    public static final Operation<Void, Explanation> EXPLAIN = Operation.get(
+            "/vms/{vm}/explanation", Explanation.class, "Explain why a VM is on its host, or why it is waiting.");
     public static final Operation<Void, Balance> BALANCE = Operation.get(
-            "/rebalance",
-            Balance.class,
-            "List the migrations that would balance the cluster. With ?force=true, include those that" + " break network connections.");
+                    "/rebalance",
+                    Balance.class,
+                    "List the migrations that would balance the cluster. With ?force=true, include those that"
+                            + " break network connections.")
+            .withQuorum();
     public static final Operation<Void, Balance> REBALANCE = Operation.post(
-                    "/rebalance", Void.class, Balance.class, "Rebalance the cluster by running the migrations of GET /rebalance, one at a time.")
+                    "/rebalance",
+                    Void.class,
+                    Balance.class,
+                    "Rebalance the cluster by running the migrations of GET /rebalance, one at a time.")
             .withFlag("force")
-            .asJob();
+            .asJob()
+            .withoutGcHold();
     public static final Operation<Void, Freed> PRUNE = Operation.post(
                     "/prune",
                     Void.class,
                     Freed.class,
-                    "Run garbage collection to free the space of unused chunks. With ?boots=true, delete all" + " cached boots first.")
+                    "Run garbage collection to free the space of unused chunks. With ?boots=true, delete all"
+                            + " cached boots first.")
             .withFlag("boots")
-            .asJob();
+            .asJob()
+            .withoutGcHold();
     public static final Operation<Void, Setting[]> SETTINGS =
             Operation.get("/settings", Setting[].class, "List the cluster settings.");
     public static final Operation<Value, Setting> SET =

@@ -6,23 +6,37 @@ package dev.stardust.ops.resource;
  */
 public final class Uploads {
     public static final Operation<File, State> BEGIN = Operation.post(
-            "/uploads",
-            File.class,
-            State.class,
-            "Start or resume the upload of a file. No upload is needed if the node can read the same" + " file at its path.");
+                    "/uploads",
+                    File.class,
+                    State.class,
+                    "Start or resume the upload of a file. No upload is needed if the node can read the same"
+                            + " file at its path.")
+            .withoutAudit()
+            .withoutGcHold();
     public static final Operation<byte[], State> PUT = Operation.post(
                     "/uploads/{upload}/parts",
                     byte[].class,
                     State.class,
                     "Upload up to 4 MiB at ?offset=N. Send parts in ascending order; skipped ranges read as zeros.")
-            .withParameter("offset", long.class);
+            .withParameter("offset", long.class)
+            .withoutAudit()
+            .withoutGcHold();
     public static final Operation<Void, Part> GET = Operation.get(
-            "/uploads/{upload}/parts", Part.class, "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.");
+            "/uploads/{upload}/parts",
+            Part.class,
+            "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.");
     public static final Operation<Void, State> END = Operation.post(
-                    "/uploads/{upload}/end", Void.class, State.class, "Complete an upload, and set the file's size to ?size=N bytes.")
-            .withParameter("size", long.class);
-    public static final Operation<Void, Named> REMOVE =
-            Operation.delete("/uploads/{upload}", Named.class, "Delete an uploaded file from the node.");
+                    "/uploads/{upload}/end",
+                    Void.class,
+                    State.class,
+                    "Complete an upload, and set the file's size to ?size=N bytes.")
+            .withParameter("size", long.class)
+            .withoutAudit()
+            .withoutGcHold();
+    public static final Operation<Void, Named> REMOVE = Operation.delete(
+                    "/uploads/{upload}", Named.class, "Delete an uploaded file from the node.")
+            .withoutAudit()
+            .withoutGcHold();
 
     private Uploads() {}
 

@@ -13,7 +13,8 @@ public final class Vms {
                     "/vms",
                     JsonNode.class,
                     Deployments.Plan.class,
-                    "Create and start one VM. The body has the fields of a VM in a deployment file, plus 'host'" + " to choose the host and 'remove' to remove the VM when it exits.")
+                    "Create and start one VM. The body has the fields of a VM in a deployment file, plus 'host'"
+                            + " to choose the host and 'remove' to remove the VM when it exits.")
             .asJob();
     public static final Operation<Void, Details> GET =
             Operation.get("/vms/{vm}", Details.class, "Return a VM's state and configuration.");
@@ -22,23 +23,36 @@ public final class Vms {
                     Named.class,
                     "Remove a VM. A VM that is running or whose host is dead requires ?force=true.")
             .withFlag("force");
-    public static final Operation<Void, Device[]> DEVICES =
-            Operation.get("/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.");
-    public static final Operation<Void, Named> START = act("start", "Start a VM that is not running.");
-    public static final Operation<Void, Named> STOP = act("stop", "Stop a VM immediately, without a guest shutdown.");
+    public static final Operation<Void, Device[]> DEVICES = Operation.get(
+            "/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.");
+    public static final Operation<Void, Named> START =
+            act("start", "Start a VM that is not running.").withoutQuorum();
+    public static final Operation<Void, Named> STOP =
+            act("stop", "Stop a VM immediately, without a guest shutdown.").withoutQuorum();
     public static final Operation<Void, Named> SHUT_DOWN = act(
-                    "shut-down",
-                    "Shut a VM down through its guest agent. The main command gets ?time=SECONDS to exit.")
-            .withParameter(Vms.TIME, int.class);
-    public static final Operation<Void, Named> POWER_BUTTON = act("power-button", "Press the VM's power button, which asks the guest to shut down.");
+                    "shut-down", "Shut a VM down through its guest agent. The main command gets ?time=SECONDS to exit.")
+            .withParameter(Vms.TIME, int.class)
+            .withoutQuorum();
+    public static final Operation<Void, Named> POWER_BUTTON = act(
+                    "power-button", "Press the VM's power button, which asks the guest to shut down.")
+            .withoutQuorum();
     public static final Operation<Balloon, Ballooned> BALLOON = Operation.post(
-            "/vms/{vm}/balloon", Balloon.class, Ballooned.class, "Set the size of a VM's memory balloon: the total memory that the guest is asked to return" + " to the host.");
+                    "/vms/{vm}/balloon",
+                    Balloon.class,
+                    Ballooned.class,
+                    "Set the size of a VM's memory balloon: the total memory that the guest is asked to return"
+                            + " to the host.")
+            .withoutQuorum();
     public static final Operation<Migrate, Migration> MIGRATE = Operation.post(
                     "/vms/{vm}/migrate", Migrate.class, Migration.class, "Live-migrate a VM to another host.")
-            .asJob();
+            .asJob()
+            .withoutGcHold();
 
     public static final Operation<Void, Named> CANCEL_MIGRATION = Operation.delete(
-            "/vms/{vm}/migrate", Named.class, "Cancel a VM's migration. Responds once the VM is known to stay on its source host.");
+                    "/vms/{vm}/migrate",
+                    Named.class,
+                    "Cancel a VM's migration. Responds once the VM is known to stay on its source host.")
+            .withoutGcHold();
 
     /** The query parameter of {@link #SHUT_DOWN} that sets the grace period in seconds. */
     public static final String TIME = "time";

@@ -5,11 +5,15 @@ import java.util.List;
 /** The API operations for named volumes and their snapshots. */
 public final class Volumes {
     public static final Operation<Void, Volume[]> LIST = Operation.get("/volumes", Volume[].class, "List all volumes.");
-    public static final Operation<Void, Volume> GET = Operation.get("/volumes/{volume}", Volume.class, "Return one volume.");
+    public static final Operation<Void, Volume> GET =
+            Operation.get("/volumes/{volume}", Volume.class, "Return one volume.");
     public static final Operation<Create, Volume> CREATE = Operation.post(
             "/volumes", Create.class, Volume.class, "Create a volume. Its disk is created when a VM first uses it.");
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/volumes/{volume}", Named.class, "Remove a volume and all its data, or remove a volume snapshot. The volume must not be" + " attached to a VM.");
+            "/volumes/{volume}",
+            Named.class,
+            "Remove a volume and all its data, or remove a volume snapshot. The volume must not be"
+                    + " attached to a VM.");
     public static final Operation<Void, Moment[]> SNAPSHOTS =
             Operation.get("/volume-snapshots", Moment[].class, "List all volume snapshots, oldest first.");
     public static final Operation<Keep, Moment> SNAPSHOT = Operation.post(
@@ -19,8 +23,10 @@ public final class Volumes {
                     "/volumes/{volume}/export",
                     Void.class,
                     Moment.class,
-                    "Prepare a volume or volume snapshot for download, and return the id of the manifest that" + " lists its chunks.")
-            .asJob();
+                    "Prepare a volume or volume snapshot for download, and return the id of the manifest that"
+                            + " lists its chunks.")
+            .asJob()
+            .withDownloadGcHold();
     public static final Operation<Copies, Volume[]> CLONE = Operation.post(
                     "/volumes/{volume}/clones",
                     Copies.class,

@@ -84,7 +84,9 @@ final class BaseRoutes {
         if (!vm.networks().isEmpty() || !vm.extras().equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot save VM " + vm.name() + " as a base: a base can have no devices other than disks. Run the VM without networks" + " (--net none), volumes, " + DeviceKinds.names());
+                    "cannot save VM " + vm.name()
+                            + " as a base: a base can have no devices other than disks. Run the VM without networks"
+                            + " (--net none), volumes, " + DeviceKinds.names());
         }
     }
 }

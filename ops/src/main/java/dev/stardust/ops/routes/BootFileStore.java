@@ -27,13 +27,15 @@ record BootFileStore(String host, RingTier chunks) {
         if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "VM " + vm + " boots from " + file + ", which host " + host + " cannot read: copy the file there, or use --node to choose a node that has it");
+                    "VM " + vm + " boots from " + file + ", which host " + host
+                            + " cannot read: copy the file there, or use --node to choose a node that has it");
         }
         return FileWork.done(() -> {
             if (Files.size(file) > PackedVm.MOST_BOOT_BYTES) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot pack " + file + ": a kernel or initrd in a bundle can have at most " + (PackedVm.MOST_BOOT_BYTES >> 20) + " MiB");
+                        "cannot pack " + file + ": a kernel or initrd in a bundle can have at most "
+                                + (PackedVm.MOST_BOOT_BYTES >> 20) + " MiB");
             }
             return new StoredBootFile(chunks.keep(file).hex(), Hypervisors.isLinux(file));
         });

@@ -89,7 +89,8 @@ final class BundleRoutes {
             if (snapshot == null && !picture.vms().containsKey(request.of())) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
-                        "there is no VM or snapshot named " + request.of() + ": see 'stardust ps' and 'stardust snapshot ls'");
+                        "there is no VM or snapshot named " + request.of()
+                                + ": see 'stardust ps' and 'stardust snapshot ls'");
             }
             ResolvedSpec vm = snapshot != null
                     ? snapshot.whole(request.of())
@@ -118,16 +119,20 @@ final class BundleRoutes {
         if (Boolean.TRUE.equals(request.memory()) && !vm.hasMemory()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot pack the memory of " + request.of() + ": it has none, because the VM was not running. Start the VM first, or leave out --with-state");
+                    "cannot pack the memory of " + request.of()
+                            + ": it has none, because the VM was not running. Start the VM first, or leave out --with-state");
         }
         if (vm.hasMemory() && !vm.secrets().isEmpty() && !request.encrypted()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the memory of " + request.of() + " may contain its secrets (" + String.join(", ", vm.secrets()) + "): add --encrypt, or use --disk-only to leave the memory out");
+                    "the memory of " + request.of() + " may contain its secrets (" + String.join(", ", vm.secrets())
+                            + "): add --encrypt, or use --disk-only to leave the memory out");
         }
         if (saved.extras().volumes().stream().anyMatch(volume -> volume.content() == null)) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "cannot pack " + request.of() + ": one of its volumes has not been created yet. Start the VM once first");
+                    ErrorCode.REFUSED,
+                    "cannot pack " + request.of()
+                            + ": one of its volumes has not been created yet. Start the VM once first");
         }
         return new Contents(Json.tree(vm));
     }
@@ -161,10 +166,12 @@ final class BundleRoutes {
     private static List<String> notes(PackedVm vm, Picture picture) {
         List<String> notes = new ArrayList<>();
         if (!goesOn(vm, picture)) {
-            notes.add("the VM boots from its disks: its saved memory needs " + vm.vm().hypervisor().label() + ", which no host in this cluster has");
+            notes.add("the VM boots from its disks: its saved memory needs "
+                    + vm.vm().hypervisor().label() + ", which no host in this cluster has");
         }
         if (vm.wants() != null) {
-            notes.add("the VM originally ran with " + vm.wants().options() + "; here it gets only the options that you pass");
+            notes.add("the VM originally ran with " + vm.wants().options()
+                    + "; here it gets only the options that you pass");
         }
         return notes;
     }
@@ -216,8 +223,8 @@ final class BundleRoutes {
         Picture picture = bundle.picture();
         ResolvedSpec packed = bundle.vm().vm();
         String name = wanted.path("name").asText(packed.name());
-        SnapshotRoutes.requireNewNodes(picture);
-        SnapshotRoutes.requireFree(picture, name);
+        VmRestorer.requireSnapshotSupport(picture);
+        VmCloner.requireFree(picture, name);
         if (wanted.hasNonNull("host")) {
             picture.hostNamed(wanted.path("host").asText());
         }
@@ -227,7 +234,9 @@ final class BundleRoutes {
                                 < wanted.path("volumes").size())) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "cannot use -v with " + bundle.file() + ": a bundle accepts no additional volumes, and accepts host directories only if it was" + " packed with --disk-only");
+                    "cannot use -v with " + bundle.file()
+                            + ": a bundle accepts no additional volumes, and accepts host directories only if it was"
+                            + " packed with --disk-only");
         }
         wanted.put("name", name).put("base", packed.name());
         String root = bundle.file().root();
@@ -319,13 +328,16 @@ final class BundleRoutes {
 
     private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {
         if (!file.root().equals(request.root())) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT, file + " has changed since it was checked: try again");
+            throw new ClusterException(ErrorCode.CONFLICT, file + " has changed since it was checked: try again");
         }
         if ((settings.trustedOnly() || request.trustedOnly()) && file.signerOf(signers()) == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    file + (file.isSigned() ? " is signed by " + file.signer() + ", a key that" : " is not signed, and") + " host " + settings.name() + (file.isSigned() ? " does not trust" : " accepts only bundles signed by a trusted key") + ". To trust a signer, add the signer's stardust-public-key line to " + settings.data().resolve(Signer.TRUSTED));
+                    file + (file.isSigned() ? " is signed by " + file.signer() + ", a key that" : " is not signed, and")
+                            + " host " + settings.name()
+                            + (file.isSigned() ? " does not trust" : " accepts only bundles signed by a trusted key")
+                            + ". To trust a signer, add the signer's stardust-public-key line to "
+                            + settings.data().resolve(Signer.TRUSTED));
         }
     }
 
@@ -336,7 +348,8 @@ final class BundleRoutes {
                     ErrorCode.USAGE,
                     vm.secrets().isEmpty()
                             ? "VM " + vm.vm().name() + " takes no secrets: leave out --secret"
-                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets()) + ": pass each with --secret NAME=FILE, where FILE is on the VM's host");
+                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets())
+                                    + ": pass each with --secret NAME=FILE, where FILE is on the VM's host");
         }
         return vm.withSecrets(given);
     }

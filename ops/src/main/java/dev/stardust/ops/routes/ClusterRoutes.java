@@ -151,8 +151,8 @@ final class ClusterRoutes {
     private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
         return picture.living().stream()
                 .map(host -> {
-                    CopyEntry told =
-                            picture.find(Kind.COPIES, host).orElse(due.at(0, "its Stardust version does not replicate chunks: upgrade it"));
+                    CopyEntry told = picture.find(Kind.COPIES, host)
+                            .orElse(due.at(0, "its Stardust version does not replicate chunks: upgrade it"));
                     return new Nodes.Copying(picture.hostName(host), told.percentOf(due), told.problem());
                 })
                 .filter(host -> host.percent() < 100)

@@ -72,10 +72,11 @@ final class DeploymentRoutes {
         routes.on(Deployments.VALIDATE, this::validate)
                 .on(Deployments.PLAN, call -> plan(call, false))
                 .on(Deployments.KEEP_PLAN, call -> plan(call, true))
-                .on(Deployments.APPLY, call -> apply(call.word("plan"), Witness.asker(call), call.job()))
+                .on(Deployments.APPLY, call -> apply(call.word("plan"), RequestAudit.caller(call), call.job()))
                 .on(
                         Deployments.DEPLOY,
-                        call -> deploy(call.body(), revision(call), null, Set.of(), Witness.asker(call), call.job()))
+                        call -> deploy(
+                                call.body(), revision(call), null, Set.of(), RequestAudit.caller(call), call.job()))
                 .on(Vms.RUN, call -> run(call.body(), null, call.job()));
     }
 
@@ -116,7 +117,8 @@ final class DeploymentRoutes {
             Revision planned = picture.find(Kind.PLANS, id)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
-                            "there is no plan " + id + " (plans expire after one hour): create one with 'stardust plan FILE'"));
+                            "there is no plan " + id
+                                    + " (plans expire after one hour): create one with 'stardust plan FILE'"));
             return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, Set.of(), by, job);
         });
     }
@@ -213,7 +215,8 @@ final class DeploymentRoutes {
      */
     CompletionStage<Plan> run(JsonNode request, SnapshotEntry moment, Job job) {
         if (!request.isObject()) {
-            throw new ClusterException(ErrorCode.USAGE, "the request body must be a JSON object that has at least the VM's name");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request body must be a JSON object that has at least the VM's name");
         }
         ObjectNode vm = request.deepCopy();
         String host = vm.path("host").asText("");
@@ -228,7 +231,8 @@ final class DeploymentRoutes {
         DeploymentSpec spec = parseOne(file.toString());
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
+                    ErrorCode.USAGE,
+                    "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
         }
         return resolved(spec, "", host, moment)
                 .thenApply(wanted -> passes

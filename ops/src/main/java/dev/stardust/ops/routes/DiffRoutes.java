@@ -102,7 +102,8 @@ final class DiffRoutes {
             if (before.containsKey(name) && after.containsKey(name)) {
                 parts.add(part(name, ChunkId.ofHex(before.get(name)), ChunkId.ofHex(after.get(name)), ring));
             } else if (!name.equals(MEMORY)) {
-                parts.add(new PartDiff(name, 0, List.of(), List.of("not compared: it exists in only one of the two states")));
+                parts.add(new PartDiff(
+                        name, 0, List.of(), List.of("not compared: it exists in only one of the two states")));
             }
         }
         return new Diff(parts);

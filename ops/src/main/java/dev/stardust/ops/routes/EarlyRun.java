@@ -35,7 +35,8 @@ record EarlyRun(Member member, Picture before, String vm, ResolvedSpec packed, J
             // A failed start leaves no VM, so a VM of this name would belong to someone else.
             String fate = start.handle((plan, failure) -> failure == null)
                     .thenCompose(runs -> runs ? takeBack() : CompletableFuture.completedStage(""))
-                    .exceptionally(failure -> "; VM " + vm + " is incomplete: remove it with 'stardust rm --force " + vm + "'")
+                    .exceptionally(
+                            failure -> "; VM " + vm + " is incomplete: remove it with 'stardust rm --force " + vm + "'")
                     .join();
             throw new IOException(e.getMessage() + fate, e);
         }

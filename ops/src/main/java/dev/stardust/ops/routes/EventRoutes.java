@@ -137,7 +137,9 @@ final class EventRoutes {
                 cursor == null || cursor.isEmpty() || cursor.equals("all") ? new String[0] : cursor.split(",", -1)) {
             Matcher parts = PLACE.matcher(place);
             if (!parts.matches()) {
-                throw new ClusterException(ErrorCode.USAGE, "the query parameter 'after' must be 'all' or the cursor from an earlier response");
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "the query parameter 'after' must be 'all' or the cursor from an earlier response");
             }
             known.put(parts.group(1), Long.parseLong(parts.group(2)));
         }

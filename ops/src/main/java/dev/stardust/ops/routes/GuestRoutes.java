@@ -83,7 +83,7 @@ final class GuestRoutes {
                 .on(Guests.BEGIN, call -> begin(call.word("vm"), call.body()))
                 .on(Guests.INPUT, call -> write(call.word("vm"), call.word("session"), input(call.body()), 0))
                 .on(Guests.OUTPUT, call -> read(call.word("vm"), call.word("session"), call.is(PlainBytes.TYPE)))
-                .on(Guests.SIGNAL, call -> signal(call.word("vm"), call.body().signal(), Witness.asker(call)))
+                .on(Guests.SIGNAL, call -> signal(call.word("vm"), call.body().signal(), RequestAudit.caller(call)))
                 .on(Guests.COPY, call -> copy(call.word("vm"), call.body()))
                 .on(Guests.STEP, call -> step(call.word("vm"), call.word("copy"), call.body()));
     }
@@ -160,15 +160,18 @@ final class GuestRoutes {
     /** Attaches to the VM's main command only for as long as it takes to send the signal. */
     private CompletionStage<Named> signal(String vm, String text, String client) {
         int number = Signals.number(text)
-                .orElseThrow(
-                        () -> new ClusterException(ErrorCode.USAGE, "invalid signal '" + text + "': use a name such as TERM or a number such as 15"));
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.USAGE,
+                        "invalid signal '" + text + "': use a name such as TERM or a number such as 15"));
         String session = UUID.randomUUID().toString();
         return begin(vm, new Order(session, null, null, null, null, 0, 0, false, false))
                 .thenCompose(begun -> begun.ended() ? CompletableFuture.completedFuture(begun) : started(vm, session))
                 .thenCompose(running -> {
                     if (running.ended()) {
                         throw new ClusterException(
-                                ErrorCode.CONFLICT, "cannot send the signal: the main command of VM " + vm + " is not running" + (running.error().isEmpty() ? "" : ": " + running.error()));
+                                ErrorCode.CONFLICT,
+                                "cannot send the signal: the main command of VM " + vm + " is not running"
+                                        + (running.error().isEmpty() ? "" : ": " + running.error()));
                     }
                     GuestInput signal = input(Input.ofSignal(number));
                     String sender = client.isEmpty() ? "a client" : client;
@@ -222,7 +225,11 @@ final class GuestRoutes {
     }
 
     private CompletionStage<GuestPart> atGuest(String vm, String session, GuestInput input) {
-        return ask(vm, session, "communicating with a command in " + vm, told -> new GuestRequest.AtGuest(vm, session, input, told));
+        return ask(
+                vm,
+                session,
+                "communicating with a command in " + vm,
+                told -> new GuestRequest.AtGuest(vm, session, input, told));
     }
 
     /**
@@ -305,7 +312,11 @@ final class GuestRoutes {
             throw new ClusterException(ErrorCode.USAGE, "the request field 'step' must be put, finish, get or leave");
         }
         CopyStep next = new CopyStep(what, step.offset(), part("data", step.data(), MAX_PART_BYTES));
-        return this.<CopyPart>ask(vm, copy, "copying a file to or from " + vm, told -> new GuestRequest.AtCopy(vm, copy, next, told))
+        return this.<CopyPart>ask(
+                        vm,
+                        copy,
+                        "copying a file to or from " + vm,
+                        told -> new GuestRequest.AtCopy(vm, copy, next, told))
                 .thenApply(GuestRoutes::describe);
     }
 

@@ -161,7 +161,10 @@ final class HistoryRoutes {
             NavigableMap<Integer, Revision> all = Revision.all(picture, name);
             if (all.isEmpty()) {
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "deployment " + name + " has no stored file, because an older Stardust deployed it: run 'stardust deploy FILE'" + " once more");
+                        ErrorCode.REFUSED,
+                        "deployment " + name
+                                + " has no stored file, because an older Stardust deployed it: run 'stardust deploy FILE'"
+                                + " once more");
             }
             return all;
         });
@@ -169,7 +172,8 @@ final class HistoryRoutes {
 
     private CompletionStage<Plan> scale(String name, Map<String, Integer> counts, Job job) {
         if (counts == null || counts.isEmpty() || counts.values().stream().anyMatch(Objects::isNull)) {
-            throw new ClusterException(ErrorCode.USAGE, "the request needs the field 'counts', with a replica count for each name");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request needs the field 'counts', with a replica count for each name");
         }
         return history(name).thenCompose(all -> {
             Revision last = all.lastEntry().getValue();
@@ -190,7 +194,8 @@ final class HistoryRoutes {
             if (wanted == null || !all.containsKey(wanted)) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
-                        "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number) + ": see 'stardust deployment history " + name + "'");
+                        "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number)
+                                + ": see 'stardust deployment history " + name + "'");
             }
             return again(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
@@ -218,7 +223,8 @@ final class HistoryRoutes {
     private CompletionStage<Limits> limit(String name, Limits wanted) {
         Names.require("a deployment", name);
         if ((wanted.vms() != null && wanted.vms() < 0) || (wanted.memoryMib() != null && wanted.memoryMib() < 0)) {
-            throw new ClusterException(ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
         }
         return node.get().catalog().change("setting the quota of " + name, picture -> {
             picture.requireUpgraded();
@@ -249,7 +255,8 @@ final class HistoryRoutes {
                             .ifPresent(vm -> {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT,
-                                        "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state() + ". Stop its VMs first, or add --force");
+                                        "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
+                                                + ". Stop its VMs first, or add --force");
                             });
                     return CompletableFuture.allOf(details.vms().stream()
                             .map(vm -> vms.remove(vm.name(), force).toCompletableFuture())
@@ -258,7 +265,9 @@ final class HistoryRoutes {
                 .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
                     if (picture.vms().values().stream()
                             .anyMatch(vm -> vm.deployment().equals(name))) {
-                        throw new ClusterException(ErrorCode.CONFLICT, "cannot remove deployment " + name + ": it was deployed again during the removal");
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "cannot remove deployment " + name + ": it was deployed again during the removal");
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     then.add(Kind.ROLLOUTS.delete(name));

@@ -103,7 +103,8 @@ final class HostRoutes {
             Long stopAtMs = picture.find(Kind.DRAINS, host)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
-                            "host " + name + " is not being drained: run 'stardust drain " + name + "' to start a drain"))
+                            "host " + name + " is not being drained: run 'stardust drain " + name
+                                    + "' to start a drain"))
                     .stopAtMs();
             String deadline =
                     stopAtMs == null ? null : Instant.ofEpochMilli(stopAtMs).toString();

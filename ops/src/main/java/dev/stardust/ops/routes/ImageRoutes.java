@@ -109,7 +109,8 @@ final class ImageRoutes {
             if (there != null && !there.manifest().equals(image.manifest()) && !force) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "a different image named " + name + " already exists: add --force to move the name to image " + old);
+                        "a different image named " + name + " already exists: add --force to move the name to image "
+                                + old);
             }
             List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, old)));
             return naming(picture, name, image, when, new Named(name));
@@ -119,7 +120,9 @@ final class ImageRoutes {
     private CompletionStage<Named> remove(String name, boolean unused) {
         return forget(node.get(), Kind.IMAGES, "image", name, (picture, image) -> {
             if (unused && !ImageUse.of(picture).isFree(image)) {
-                throw new ClusterException(ErrorCode.CONFLICT, "cannot remove image " + name + " as unused: a VM, base or snapshot uses it now");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot remove image " + name + " as unused: a VM, base or snapshot uses it now");
             }
             // All names of a disk share its prefetch list.
             return sharing(picture, name, image).isEmpty()
@@ -201,7 +204,8 @@ final class ImageRoutes {
                     null);
             List<String> notes = new ArrayList<>(plan.notes());
             if (data != given) {
-                notes.add("the disk was partitioned for 4096-byte sectors, so a second partition table was added for" + " the 512-byte sectors that guests use");
+                notes.add("the disk was partitioned for 4096-byte sectors, so a second partition table was added for"
+                        + " the 512-byte sectors that guests use");
             }
             return new Stored(disk, starts, notes, origin);
         } catch (IOException e) {
@@ -254,7 +258,9 @@ final class ImageRoutes {
         if (there != null && (reference == null || !reference.equals(there.reference()))) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "an image named " + name + " already exists" + (there.reference() == null ? "" : " (pulled from " + there.reference() + ")") + ": choose another name with --name in 'stardust image import' or 'stardust image pull'");
+                    "an image named " + name + " already exists"
+                            + (there.reference() == null ? "" : " (pulled from " + there.reference() + ")")
+                            + ": choose another name with --name in 'stardust image import' or 'stardust image pull'");
         }
     }
 

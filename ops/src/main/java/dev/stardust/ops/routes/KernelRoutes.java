@@ -85,7 +85,10 @@ final class KernelRoutes {
         if (!known.containsKey(name)) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "there is no kernel " + name + ". " + (known.isEmpty() ? "No kernel has been imported yet: see 'stardust kernel import --help'" : "Available kernels: " + String.join(", ", new TreeSet<>(known.keySet()))));
+                    "there is no kernel " + name + ". "
+                            + (known.isEmpty()
+                                    ? "No kernel has been imported yet: see 'stardust kernel import --help'"
+                                    : "Available kernels: " + String.join(", ", new TreeSet<>(known.keySet()))));
         }
     }
 
@@ -179,13 +182,17 @@ final class KernelRoutes {
                     .toList();
             if (!users.isEmpty()) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "cannot remove kernel " + name + ": these images boot with it: " + String.join(", ", users) + ". Remove them first");
+                        ErrorCode.CONFLICT,
+                        "cannot remove kernel " + name + ": these images boot with it: " + String.join(", ", users)
+                                + ". Remove them first");
             }
             boolean standard = name.equals(picture.kernels().standard());
             if (standard && !force) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "cannot remove kernel " + name + ": it is the default kernel. Choose another with 'stardust kernel set-default NAME', or add" + " --force");
+                        "cannot remove kernel " + name
+                                + ": it is the default kernel. Choose another with 'stardust kernel set-default NAME', or add"
+                                + " --force");
             }
             List<Op> ops = new ArrayList<>(List.of(Kind.KERNELS.delete(name)));
             if (standard) {

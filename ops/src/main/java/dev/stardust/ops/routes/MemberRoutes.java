@@ -29,7 +29,8 @@ public final class MemberRoutes {
         vms.addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
         deployments.addTo(routes);
-        new SnapshotRoutes(node, vms, deployments).addTo(routes);
+        VmRestorer restorer = new VmRestorer(node, deployments::start, vms::reboot);
+        new SnapshotRoutes(node, vms, restorer, new VmCloner(node, deployments::start)).addTo(routes);
         new DiffRoutes(settings, node).addTo(routes);
         new VolumeContentRoutes(settings, uploads, node).addTo(routes);
         new BundleRoutes(settings, uploads, node, deployments).addTo(routes);
@@ -51,6 +52,6 @@ public final class MemberRoutes {
      * node is a member.
      */
     public static void witness(Routes routes, Supplier<Optional<Member>> node) {
-        routes.through(new Witness(node));
+        routes.through(new RequestFilter(node));
     }
 }

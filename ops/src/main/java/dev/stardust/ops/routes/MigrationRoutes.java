@@ -104,11 +104,13 @@ final class MigrationRoutes {
     private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
         return member.catalog().current().thenCompose(picture -> {
             if (!picture.placed(vm).host().equals(source)) {
-                throw new ClusterException(ErrorCode.CONFLICT, "too late to cancel the migration: VM " + vm + " has already moved");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "too late to cancel the migration: VM " + vm + " has already moved");
             }
             if (looks > UNANSWERED_LIMIT) {
                 throw new ClusterException(
-                        ErrorCode.TIMEOUT, "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'");
+                        ErrorCode.TIMEOUT,
+                        "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'");
             }
             return picture.goingTo(vm).isEmpty()
                     ? CompletableFuture.completedStage(new Named(vm))
@@ -167,7 +169,9 @@ final class MigrationRoutes {
                         if (unanswered > UNANSWERED_LIMIT) {
                             throw new ClusterException(
                                     ErrorCode.TIMEOUT,
-                                    "the migration's source host " + attempt.source() + " does not respond: when it is back, run 'stardust inspect " + attempt.vm() + "' to see where the VM is");
+                                    "the migration's source host " + attempt.source()
+                                            + " does not respond: when it is back, run 'stardust inspect "
+                                            + attempt.vm() + "' to see where the VM is");
                         }
                         return failure == null
                                 ? outcomeFromRegistry(unanswered)
@@ -201,7 +205,8 @@ final class MigrationRoutes {
                 if (unanswered > UNANSWERED_LIMIT / 10) {
                     throw new ClusterException(
                             ErrorCode.REFUSED,
-                            "VM " + attempt.vm() + " was not moved: the node on its host was restarted during the migration");
+                            "VM " + attempt.vm()
+                                    + " was not moved: the node on its host was restarted during the migration");
                 }
                 return Hosts.later(LOOK_EVERY, () -> look(unanswered + 1));
             });

@@ -17,7 +17,8 @@ final class Names {
     static void require(String what, String name) {
         if (name == null || !name.matches(RULE)) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "the name of " + what + " must be 1 to 40 characters from a-z, 0-9 and -, not '" + name + "'");
+                    ErrorCode.USAGE,
+                    "the name of " + what + " must be 1 to 40 characters from a-z, 0-9 and -, not '" + name + "'");
         }
     }
 
@@ -38,7 +39,8 @@ final class Names {
         if (!file.isAbsolute() || !Files.exists(file) || !Files.isReadable(file)) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "host " + settings.name() + " cannot read " + file + ": give the absolute path of a readable file on that host");
+                    "host " + settings.name() + " cannot read " + file
+                            + ": give the absolute path of a readable file on that host");
         }
         return file;
     }

@@ -201,12 +201,15 @@ final class RegistryRoutes {
     private Pushed push(Member member, String name, ImageEntry image, Images.Push request) {
         if (request.target() == null && image.reference() == null) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "cannot push image " + name + " without a target: it was not pulled from a registry. Give the target as HOST/NAME:TAG");
+                    ErrorCode.USAGE,
+                    "cannot push image " + name
+                            + " without a target: it was not pulled from a registry. Give the target as HOST/NAME:TAG");
         }
         Reference target =
                 settings.registries().reference(request.target() == null ? image.reference() : request.target());
         if (target.tag() == null) {
-            throw new ClusterException(ErrorCode.USAGE, "cannot push to " + target + ": the target must have a tag, not a digest");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "cannot push to " + target + ": the target must have a tag, not a digest");
         }
         requireFiles(name, image);
         Source home = settings.registries().home(target, request.plainHttp());
@@ -227,7 +230,8 @@ final class RegistryRoutes {
                 || !image.boot().rootType().startsWith("ext")) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot push or save " + name + ": it is not a container image. Its root must be an ext4 filesystem that fills the whole disk");
+                    "cannot push or save " + name
+                            + ": it is not a container image. Its root must be an ext4 filesystem that fills the whole disk");
         }
     }
 

@@ -69,7 +69,10 @@ final class UploadFolder {
     /** Starts an upload, or resumes an earlier upload of the same file. */
     synchronized State begin(Uploads.File file) throws IOException {
         if (file.dataBytes() < 0 || file.dataBytes() > Manifest.MAX_SIZE_BYTES) {
-            throw new ClusterException(ErrorCode.USAGE, "cannot import a file of " + file.dataBytes() + " bytes: the size must be from 0 to " + Units.bytes(Manifest.MAX_SIZE_BYTES));
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "cannot import a file of " + file.dataBytes() + " bytes: the size must be from 0 to "
+                            + Units.bytes(Manifest.MAX_SIZE_BYTES));
         }
         Files.createDirectories(folder);
         removeOld(KEPT);
@@ -83,7 +86,8 @@ final class UploadFolder {
             if (places().size() >= MAX_UPLOADS) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "this node already holds " + MAX_UPLOADS + " uploads, which is the limit: try again when some have been imported");
+                        "this node already holds " + MAX_UPLOADS
+                                + " uploads, which is the limit: try again when some have been imported");
             }
             Files.createDirectory(place);
         }
@@ -103,7 +107,8 @@ final class UploadFolder {
         if (use != null && !use.upload().equals(id) && now - use.atMs() < ALIVE.toMillis()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "another upload for image " + image + " is in progress: choose another --name, or try again " + ALIVE.toSeconds() + " s after it has stopped");
+                    "another upload for image " + image + " is in progress: choose another --name, or try again "
+                            + ALIVE.toSeconds() + " s after it has stopped");
         }
         images.values().removeIf(old -> now - old.atMs() >= ALIVE.toMillis());
         images.put(image, new Use(id, now));
@@ -125,7 +130,8 @@ final class UploadFolder {
         Path target = find(upload);
         if (offset > Manifest.MAX_SIZE_BYTES - data.length) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "the file is too large: a disk can have at most " + Units.bytes(Manifest.MAX_SIZE_BYTES));
+                    ErrorCode.REFUSED,
+                    "the file is too large: a disk can have at most " + Units.bytes(Manifest.MAX_SIZE_BYTES));
         }
         requireRoom(data.length, target.getFileName().toString());
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
@@ -160,7 +166,9 @@ final class UploadFolder {
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
             if (sizeBytes < out.size() || sizeBytes > Manifest.MAX_SIZE_BYTES) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "cannot complete the upload with a size of " + sizeBytes + " bytes: the size must be from the " + out.size() + " bytes already received to " + Units.bytes(Manifest.MAX_SIZE_BYTES));
+                        ErrorCode.CONFLICT,
+                        "cannot complete the upload with a size of " + sizeBytes + " bytes: the size must be from the "
+                                + out.size() + " bytes already received to " + Units.bytes(Manifest.MAX_SIZE_BYTES));
             }
             if (sizeBytes > out.size()) {
                 out.write(ByteBuffer.wrap(new byte[1]), sizeBytes - 1);
@@ -229,7 +237,9 @@ final class UploadFolder {
         if (missing > 0) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "not enough space to upload " + file + ": the node's disk at " + folder + " needs " + Units.bytes(missing) + " more. Free some space there, or choose another node with --node");
+                    "not enough space to upload " + file + ": the node's disk at " + folder + " needs "
+                            + Units.bytes(missing)
+                            + " more. Free some space there, or choose another node with --node");
         }
     }
 }

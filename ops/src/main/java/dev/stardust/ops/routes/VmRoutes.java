@@ -242,7 +242,10 @@ final class VmRoutes {
     CompletionStage<Device[]> devices(String vm) {
         return node.get()
                 .<DeviceReports>askHostOf(
-                        vm, QUICK, "reading the device state of " + vm, told -> new GuestRequest.LookAtDevices(vm, told))
+                        vm,
+                        QUICK,
+                        "reading the device state of " + vm,
+                        told -> new GuestRequest.LookAtDevices(vm, told))
                 .thenApply(reports -> {
                     if (!reports.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, reports.error());
@@ -293,7 +296,7 @@ final class VmRoutes {
     private CompletionStage<Named> stop(Call<?> call, HostActor.Verb verb, Integer patienceS) {
         String vm = call.word("vm");
         return MigrationCanceller.settle(node.get(), vm)
-                .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(Witness.asker(call))));
+                .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(RequestAudit.caller(call))));
     }
 
     private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {

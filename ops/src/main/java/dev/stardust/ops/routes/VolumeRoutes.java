@@ -103,12 +103,14 @@ final class VolumeRoutes {
         if (picture.full().contains(host)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot create a volume on host " + picture.hostName(host) + ": it has a full disk. Free space there, or choose another host with --host");
+                    "cannot create a volume on host " + picture.hostName(host)
+                            + ": it has a full disk. Free space there, or choose another host with --host");
         }
         if (picture.find(Kind.DRAINS, host).isPresent()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot create a volume on host " + picture.hostName(host) + ": it is drained. Choose another host with --host");
+                    "cannot create a volume on host " + picture.hostName(host)
+                            + ": it is drained. Choose another host with --host");
         }
     }
 

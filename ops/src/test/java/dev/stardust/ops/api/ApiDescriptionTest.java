@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class ApiDescriptionTest {
     @Test
-    void theDescriptionHasEachOperationAndAllThatItNames() throws Exception {
+    void describesEachOperationAndEveryReferencedSchema() throws Exception {
         JsonNode api = new ObjectMapper()
                 .readTree(
                         OpenApi.describe(List.of(Vms.LIST, Vms.GET, Vms.MIGRATE, Images.IMPORT_KERNEL, Guests.INPUT)));
@@ -47,14 +47,14 @@ class ApiDescriptionTest {
                     null                 | is null
                     {"to": "a            | no JSON
                     """)
-    void aWrongRequestIsToldByItsField(String body, String reason) {
+    void anInvalidRequestNamesTheField(String body, String reason) {
         ClusterException refused = assertThrows(ClusterException.class, () -> read(body));
         assertEquals(ErrorCode.USAGE, refused.code());
         assertTrue(refused.getMessage().contains(reason), refused.getMessage());
     }
 
     @Test
-    void aFieldOfANewerVersionIsLeftAlone() {
+    void ignoresAFieldOfANewerVersion() {
         assertDoesNotThrow(() -> read("{\"to\": \"a\", \"newer\": 1}"));
     }
 

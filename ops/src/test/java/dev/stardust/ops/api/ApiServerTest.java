@@ -52,7 +52,7 @@ class ApiServerTest {
     }
 
     @Test
-    void whoHasNotTheTokenIsRefusedBeforeAnythingIsDone() throws IOException {
+    void rejectsAWrongTokenBeforeRunningTheHandler() throws IOException {
         for (String token : List.of("", "wrong", TOKEN + "x")) {
             CliException refused =
                     assertThrows(CliException.class, () -> new ApiClient(address, token).ask(Vms.STOP, null, "web"));
@@ -71,7 +71,7 @@ class ApiServerTest {
     }
 
     @Test
-    void whatIsWrongAtOnceBeginsNoJob() {
+    void anImmediateFailureIsReturnedInsteadOfAJob() {
         CliException refused = assertThrows(
                 CliException.class, () -> new ApiClient(address, TOKEN).postText("/deployments", "x", Map.of()));
         assertEquals("this is no deployment", refused.getMessage());

@@ -18,7 +18,7 @@ class JobTest {
     private final Job job = new Job("j");
 
     @Test
-    void whoWaitsHearsOfItsEnd() {
+    void aWaitingPollReturnsTheResult() {
         CompletableFuture<Api.JobState> told = job.showWithin(HOUR_MS).toCompletableFuture();
         assertFalse(told.isDone());
         job.finish("all");
@@ -27,14 +27,14 @@ class JobTest {
     }
 
     @Test
-    void whoWaitsHearsOfItsFailure() {
+    void aWaitingPollReturnsTheFailure() {
         CompletableFuture<Api.JobState> told = job.showWithin(HOUR_MS).toCompletableFuture();
         job.fail(new ClusterException(ErrorCode.REFUSED, "no room"));
         assertEquals("no room", told.join().message());
     }
 
     @Test
-    void whoHasWaitedLongEnoughHearsHowFarItIs() {
+    void aPollThatTimesOutReturnsTheProgress() {
         job.progress(3, 7);
         assertEquals(3, job.showWithin(1).toCompletableFuture().join().done());
     }

@@ -15,7 +15,7 @@ class CopyTimesTest {
     private final CopyTimes times = new CopyTimes();
 
     @Test
-    void aHostThatRestartsCausesNoCopiesAndOneThatStaysAwayDoes() {
+    void replicatesOnlyWhenAHostStaysDown() {
         CopyEntry without = new CopyEntry(3, Set.of("b"), 0, "");
         long wait = CopyTimes.AFTER_LOSS_MS;
         assertFalse(times.begins(DONE, without, 0));
@@ -28,7 +28,7 @@ class CopyTimesTest {
     }
 
     @Test
-    void aNewRingIsFollowedSoonAndAgainAfterAFailure() {
+    void replicatesSoonAfterARingChangeAndRetriesAFailure() {
         assertFalse(times.begins(CopyKeeper.NONE, ALL, 0));
         assertTrue(times.begins(CopyKeeper.NONE, ALL, CopyTimes.AFTER_CHANGE_MS));
         times.ended(CopyTimes.AFTER_CHANGE_MS);
@@ -37,7 +37,7 @@ class CopyTimesTest {
     }
 
     @Test
-    void copiesAreNotInPlaceAfterADeadHostWasBackForAMoment() {
+    void aBriefReturnOfADeadHostInvalidatesTheLastPass() {
         CopyEntry without = new CopyEntry(3, Set.of("b"), 0, "");
         CopyEntry done = without.at(100, "");
         assertFalse(times.begins(done, without, 0));

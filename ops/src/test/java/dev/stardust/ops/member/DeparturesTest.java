@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 class DeparturesTest {
     @Test
-    void aHostOnWhichAMigratingVmMayRunIsNotRemovedUnasked() {
+    void rejectsRemovingAHostWhereAMigratingVmMayRun() {
         ResolvedSpec spec = new ResolvedSpec(
                 "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
         List<Op> ops = List.of(

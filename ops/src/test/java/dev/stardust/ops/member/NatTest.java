@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class NatTest {
     @Test
-    void networksAreMadeWithTheRightToOnly() {
+    void aBridgeRequiresCapNetAdmin() {
         assertTrue(Nat.mayMakeNetworks("Name:\tjava\nCapPrm:\t0\nCapEff:\t000001ffffffffff\n"));
         assertTrue(Nat.mayMakeNetworks("CapEff:\t0000000000001000\n"));
         assertFalse(Nat.mayMakeNetworks("CapEff:\t0000000000000000\nCapBnd:\t000001ffffffffff\n"));
@@ -19,7 +19,7 @@ class NatTest {
     }
 
     @Test
-    void withoutTapsItIsPasstUnlessABridgeIsAskedFor() {
+    void usesPasstWithoutTapDevicesUnlessABridgeIsRequested() {
         String root = "CapEff:\t000001ffffffffff\n";
         assertFalse(Nat.AUTO.isPasst(root, true));
         assertTrue(Nat.AUTO.isPasst(root, false));
@@ -27,7 +27,7 @@ class NatTest {
     }
 
     @Test
-    void itIsChosenByName() throws IOException {
+    void parsesTheModeByName() throws IOException {
         assertTrue(Nat.parse("passt").isPasst());
         assertFalse(Nat.parse("bridge").isPasst());
         assertEquals(Nat.AUTO, Nat.parse("auto"));

@@ -33,13 +33,13 @@ import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a node of an older version wrote is read, and what is written lacks nothing that such a node reads. */
+/** Data written by older nodes can still be read, and data written today keeps every field that they need. */
 class OlderNodesTest {
     private static final ObjectMapper CBOR = new ObjectMapper(new CBORFactory());
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @Test
-    void messagesOfThenAreReadAndThoseOfTodayHaveAllTheirFields() throws Exception {
+    void oldMessagesRoundTripWithAllTheirFields() throws Exception {
         ActorSystem system = WireSamples.system(NodeWireTypes.all());
         try {
             Serialization serialization = SerializationExtension.get(system);
@@ -58,7 +58,7 @@ class OlderNodesTest {
     }
 
     @Test
-    void valuesOfTheRegistryAreReadAndWrittenWithAllTheirFields() throws IOException {
+    void oldClusterStateValuesRoundTripWithAllTheirFields() throws IOException {
         Map<String, String> values = recorded("registry-3ffc889.txt");
         Picture picture = pictureOf(values);
         assertEquals(2, picture.vms().size());
@@ -110,7 +110,7 @@ class OlderNodesTest {
     }
 
     @Test
-    void theRecordOfAVmIsRead(@TempDir Path folder) throws IOException {
+    void readsAnOldVmRecord(@TempDir Path folder) throws IOException {
         Path file = folder.resolve("vm.json");
         Files.write(file, bytes("vm-3ffc889.json"));
         VmRecord vm = SealedJson.read(file, "stardust-vm", 1, VmRecord.class);
@@ -120,7 +120,7 @@ class OlderNodesTest {
                 vm.spec().workload().command());
     }
 
-    /** Paths of what {@code then} has and {@code today} has not, or has another way. */
+    /** Returns the paths of the values in {@code then} that are missing or different in {@code today}. */
     private static List<String> lost(String path, JsonNode then, JsonNode today) {
         List<String> lost = new ArrayList<>();
         if (then.isObject()) {
@@ -137,7 +137,7 @@ class OlderNodesTest {
         return lost;
     }
 
-    /** Lines of a name, a space and a value. */
+    /** Reads a golden file in which each line has a name, a space and a value. */
     private static Map<String, String> recorded(String name) throws IOException {
         Map<String, String> recorded = new LinkedHashMap<>();
         for (String line :

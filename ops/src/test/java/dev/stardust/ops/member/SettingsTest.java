@@ -34,7 +34,7 @@ final class SettingsTest {
     }
 
     @Test
-    void flagsGoOverEnvironmentOverFile() throws IOException {
+    void flagsOverrideTheEnvironmentWhichOverridesTheFile() throws IOException {
         Files.writeString(data.resolve("node.yaml"), "port-base: 7000\nmemory-mib: 500\n");
         assertEquals(7000, parse(Map.of()).portBase());
         assertEquals(7100, parse(Map.of("STARDUST_PORT_BASE", "7100")).portBase());
@@ -46,14 +46,14 @@ final class SettingsTest {
     }
 
     @Test
-    void anAddressOutsideOfThisMachineNeedsInsecure() throws IOException {
+    void aWildcardAddressNeedsInsecure() throws IOException {
         assertEquals(ErrorCode.REFUSED, refused("--bind", "0.0.0.0").code());
         assertEquals(
                 "0.0.0.0", parse(Map.of(), "--bind", "0.0.0.0", "--insecure").bind());
     }
 
     @Test
-    void workersAreConfinedUnlessSomebodySaysOff() throws IOException {
+    void onOffFlagsHaveDefaultsAndCanBeChanged() throws IOException {
         assertTrue(parse(Map.of()).confine());
         assertTrue(parse(Map.of()).fastBoot());
         assertFalse(parse(Map.of(), "--fast-boot", "off").fastBoot());
@@ -79,7 +79,7 @@ final class SettingsTest {
     }
 
     @Test
-    void whatMayRunGuestsIsSaidByFlagEnvironmentOrFile() throws IOException {
+    void theHypervisorIsSetByFlagEnvironmentOrFile() throws IOException {
         assertEquals(Hypervisor.AUTO, parse(Map.of()).hypervisor());
         Files.writeString(data.resolve("node.yaml"), "hypervisor: qemu\naccel: tcg\n");
         assertEquals(Hypervisor.QEMU, parse(Map.of()).hypervisor());

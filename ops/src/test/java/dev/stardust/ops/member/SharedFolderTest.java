@@ -34,7 +34,7 @@ class SharedFolderTest {
     }
 
     @Test
-    void eachNodeHasOneThatItsLinkLeadsToAndThatGoesWithIt() throws IOException {
+    void eachNodeHasItsOwnLinkedDirectoryThatIsRemovedOnClose() throws IOException {
         try (SharedFolder a = SharedFolder.make(dir.resolve("a"), memory);
                 SharedFolder b = SharedFolder.make(dir.resolve("b"), memory)) {
             assertNotEquals(a.path(), b.path());
@@ -47,7 +47,7 @@ class SharedFolderTest {
     }
 
     @Test
-    void whatANodeThatWasKilledLeftGoesWithItsNextStartOrThatOfAnotherOnceItsDataIsGone() throws IOException {
+    void leftoversOfAKilledNodeAreRemovedAtItsRestartOrOnceItsDataIsGone() throws IOException {
         SharedFolder killed = SharedFolder.make(dir.resolve("a"), memory);
         Files.writeString(killed.path().resolve("x.disk"), "x");
         try (SharedFolder other = SharedFolder.make(dir.resolve("b"), memory)) {
@@ -70,7 +70,7 @@ class SharedFolderTest {
     }
 
     @Test
-    void workersThatLiveOnFindTheSameFolderAfterARestart() throws IOException {
+    void survivingWorkersKeepTheSameDirectoryAfterARestart() throws IOException {
         Files.createDirectories(dir.resolve("a/workers/w-1"));
         SharedFolder before = SharedFolder.make(dir.resolve("a"), memory);
         Files.writeString(before.path().resolve("x.disk"), "x");

@@ -33,7 +33,7 @@ class SpaceCoreTest {
     }
 
     @Test
-    void aDiskIsFullFromWhereGuestsWaitUntilThereIsTwiceThat() {
+    void aDiskStaysFullUntilTwiceTheReserveIsFree() {
         commit(new Op.LeaseRenew("host-a", 1_000));
         assertEquals(
                 List.of(false, true, true, false, false),
@@ -41,7 +41,7 @@ class SpaceCoreTest {
     }
 
     @Test
-    void itIsSaidAgainWithANewLease() {
+    void aFullDiskIsReportedAgainUnderANewLease() {
         commit(new Op.LeaseRenew("host-a", 1_000));
         assertTrue(isFullWith(0));
         commit(new Op.LeaseEnd("host-a", "not renewed"));

@@ -27,9 +27,9 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.serialization.Serialization;
 import org.apache.pekko.serialization.SerializationExtension;
 
-/** A message of every type that crosses from node to node, made up of what its record asks for, as bytes of the wire. */
+/** Generates a serialized sample of every message type that nodes exchange, filled in from its record components. */
 final class WireSamples {
-    /** Texts by the names of fields that take no others. */
+    /** Sample values for fields that reject arbitrary strings. */
     private static final Map<String, String> TEXTS = Map.of("endpoint", "127.0.0.1:7703");
 
     private static final Map<String, Integer> NUMBERS = Map.of("mtuBytes", 1408);
@@ -40,7 +40,7 @@ final class WireSamples {
         this.system = system;
     }
 
-    /** An actor system that can write and read these types, and reaches nobody. */
+    /** Returns an actor system without networking that can serialize these types. */
     static ActorSystem system(WireTypes types) {
         Config config = ConfigFactory.parseString(
                         """
@@ -53,7 +53,7 @@ final class WireSamples {
         return ActorSystem.create("samples", ActorSystemSetup.create(BootstrapSetup.create(config), types));
     }
 
-    /** Prints a line for each type: its id and version, and the message in base 64. */
+    /** Prints one line per type: its id and version, and the sample in Base64. */
     public static void main(String[] args) throws ReflectiveOperationException {
         WireTypes types = NodeWireTypes.all();
         ActorSystem system = system(types);
@@ -70,7 +70,7 @@ final class WireSamples {
         }
     }
 
-    /** Also of versions whose types say of themselves nothing. */
+    /** Uses reflection, so that it also works with older versions that cannot list their types. */
     @SuppressWarnings("unchecked")
     private static SortedMap<String, Class<?>> byId(WireTypes types) throws ReflectiveOperationException {
         Field table = WireTypes.class.getDeclaredField("types");

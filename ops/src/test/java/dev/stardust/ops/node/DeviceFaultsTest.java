@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a node tells of the devices of our own VMM. */
+/** A node reports the faults of virtual devices in Stardust's own VMM. */
 @Tag("kvm")
 @Tag("soak")
 class DeviceFaultsTest {

@@ -50,7 +50,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two whole nodes in one JVM, workers and all. */
+/** Runs two complete nodes, including their workers, in one JVM. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class EmbeddedNodeTest {
     private static final int LIMIT_S = 240;
@@ -96,7 +96,7 @@ class EmbeddedNodeTest {
 
     @Test
     @Order(1)
-    void aBusyGuestMovesFromOneToTheOther() throws Exception {
+    void aBusyGuestMigratesBetweenTheNodes() throws Exception {
         Path image = folder.resolve("disk.raw");
         byte[] content = new byte[2 << 20];
         new Random(5).nextBytes(content);
@@ -286,7 +286,7 @@ class EmbeddedNodeTest {
 
     @Test
     @Order(2)
-    void noHostMakesAnAuthorityOnceAnotherHasBegunTo() throws Exception {
+    void rejectsASwitchToTlsThatAnotherHostHasStarted() throws Exception {
         write(Kind.SETTINGS.put("secured-by", idOf(one)));
 
         String why = assertThrows(ExecutionException.class, () -> await(two.ask(Clusters.SECURE, null)))
@@ -317,7 +317,7 @@ class EmbeddedNodeTest {
         assertEquals(before, await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where());
     }
 
-    /** Else its VMs would be started elsewhere before any timer had ended them. These workers have no fence that would clear itself. */
+    /** Otherwise its VMs could fail over while they still run. These workers have no fence that would clear itself. */
     @Test
     @Order(3)
     void aNodeThatStopsClearsItsFenceWithItsLease() throws Exception {

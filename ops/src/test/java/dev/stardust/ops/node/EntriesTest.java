@@ -47,7 +47,7 @@ class EntriesTest {
     }
 
     @Test
-    void vmsAndTheCopiesOfVolumesAreThoseOfTheLivingRegistry() throws IOException {
+    void vmsAndVolumeReplicasComeFromTheLiveState() throws IOException {
         Entries living = new Entries(Map.of("images/b", "new", "vms/web", "new", "replicas/db", "new"), 9);
         assertEquals(
                 Map.of("images/a", "old", "vms/web", "new", "replicas/db", "new"),
@@ -55,7 +55,7 @@ class EntriesTest {
     }
 
     @Test
-    void aMigrationThatIsOpenStaysSoThroughARestoreAndOneOfTheBackupGoes() {
+    void aRestoreKeepsLiveMigrationsAndDropsThoseOfTheBackup() {
         Entries restored = new Entries(Map.of("migrations/db", "old"), 7)
                 .withVmsOf(new Entries(Map.of("migrations/web", "open"), 9));
         RegistryState state = RegistryState.EMPTY;
@@ -73,7 +73,7 @@ class EntriesTest {
     }
 
     @Test
-    void namesThatOtherHostsHaveTakenSinceTheBackupStayTheirs() {
+    void hostsKeepNamesThatTheyTookAfterTheBackup() {
         Entries backup = new Entries(
                 Map.of(
                         "hosts/a-1",
@@ -98,7 +98,7 @@ class EntriesTest {
     }
 
     @Test
-    void aDeploymentThatLivesKeepsItsOwnHistoryAlone() {
+    void aLiveDeploymentKeepsOnlyItsOwnHistory() {
         Entries backup = new Entries(Map.of("revisions/shop@000005", "old", "revisions/shop-2@000001", "old"), 7);
         Entries living = new Entries(Map.of("deployments/shop", "new", "revisions/shop@000001", "new"), 9);
         assertEquals(
@@ -107,7 +107,7 @@ class EntriesTest {
     }
 
     @Test
-    void aHostThatNoRegistryKnowsKeepsItsName() {
+    void aHostThatIsInNeitherStateKeepsItsName() {
         Entries backup = new Entries(Map.of("hosts/a-1", host("a"), "host-names/a", "a-1"), 7);
         Picture restored = backup.withNamesFor(Set.of("a-2"), backup, "a").picture();
         assertEquals("a-1", restored.hostName("a-1"));
@@ -115,7 +115,7 @@ class EntriesTest {
     }
 
     @Test
-    void drainsLabelsAndRemovalsOfHostsAreThoseOfTheLivingRegistry() {
+    void drainsLabelsAndHostRemovalsComeFromTheLiveState() {
         Entries backup = new Entries(Map.of("drains/a", "old", "labels/a", "old", "labels/c", "old"), 7);
         assertEquals(
                 Set.of("labels/a", "labels/c"),
@@ -129,7 +129,7 @@ class EntriesTest {
     }
 
     @Test
-    void aNewRegistryGathersUntilItsHostsAreThereOrItsLeaseEnds() {
+    void aRecoveredClusterWaitsForItsHostsUntilALeaseExpires() {
         List<List<Op>> parts = new Entries(Map.of(), 1).forNewRegistry(Set.of("a", "b"), false);
         RegistryState state = RegistryState.EMPTY;
         for (List<Op> part : parts) {

@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A host with more VMs than a message between nodes can tell of. */
+/** Tests a host with more VMs than fit in one message between nodes. */
 class ManyVmsTest {
     private static final int VMS = 1_000;
     private static final int LIMIT_S = 120;
@@ -62,7 +62,7 @@ class ManyVmsTest {
     }
 
     @Test
-    void allOfThemAreListedWithWhatTheirHostSays() throws Exception {
+    void listsAllVmsWithTheStateThatTheirHostReports() throws Exception {
         int portBase = LocalCluster.freePortBase(1);
         try (EmbeddedNode node = start(portBase)) {
             await(node.ask(Nodes.INIT, null));

@@ -50,7 +50,7 @@ class NodeKeysTest {
     }
 
     @Test
-    void aNodeRefusesASecondAuthorityAndTakesItsOwnAgain() throws IOException {
+    void rejectsADifferentAuthorityAndAcceptsTheSameAgain() throws IOException {
         Settings settings = settings("member");
         NodeKeys keys = secured(settings);
         Authority first = keys.authority();
@@ -69,7 +69,7 @@ class NodeKeysTest {
     }
 
     @Test
-    void aNodeThatGotKeysAndThenFailsToJoinHasItsOwnAgain() throws IOException {
+    void aFailedJoinRestoresTheNodesOwnSecrets() throws IOException {
         NodeKeys cluster = secured(settings("member"));
         Routes member = new Routes()
                 .on(
@@ -107,7 +107,7 @@ class NodeKeysTest {
     }
 
     @Test
-    void aNodeThatIsHalfSwitchedStartsAtItsStageAndAdmitsNobody() throws IOException {
+    void aHalfSwitchedNodeKeepsItsStageAndAdmitsNoHost() throws IOException {
         Settings settings = settings("member");
         Authority authority = Authority.make("cluster", Instant.now());
         new NodeKeys(settings, "").adopt(authority, TlsStage.SPEAKS);

@@ -17,19 +17,19 @@ class RecoveriesTest {
     }
 
     @Test
-    void theRegistryOfTheLatestGenerationIsTakenHoweverFarAnOlderOneHasGot() {
+    void prefersTheLatestGenerationOverAHigherRevision() {
         assertEquals("recovered", source(host("self", 0, 900), host("old", 0, 950), host("recovered", 7, 3)));
         assertEquals("self", source(host("self", 7, 3), host("old", 0, 950)));
     }
 
     @Test
-    void withinAGenerationTheFarthestIsTaken() {
+    void prefersTheHighestRevisionWithinAGeneration() {
         assertEquals("far", source(host("self", 7, 3), host("far", 7, 9), host("near", 7, 4)));
         assertEquals("self", source(host("self", 7, 3), host("same", 7, 3)));
     }
 
     @Test
-    void theNewGenerationIsAboveAllOthersAlsoWhereTheClockIsBehind() {
+    void theNewGenerationIsTheHighestEvenIfTheClockIsBehind() {
         Instant now = Instant.ofEpochSecond(100);
         assertEquals(100, Recoveries.nextGeneration(0, List.of(host("a", 7, 1)), now));
         assertEquals(501, Recoveries.nextGeneration(0, List.of(host("a", 500, 1)), now));

@@ -22,7 +22,7 @@ final class RepeatedWarningsTest {
     }
 
     @Test
-    void anUnansweredHeartbeatIsToldOnceInTenSecondsAndAllElseAlways() {
+    void limitsOnlyHeartbeatWarningsToOneInTenSeconds() {
         assertTrue(passes(RepeatedWarnings.LOGGER, TIMED_OUT));
         nowNs.addAndGet(TimeUnit.SECONDS.toNanos(9));
         assertFalse(passes(RepeatedWarnings.LOGGER, TIMED_OUT));

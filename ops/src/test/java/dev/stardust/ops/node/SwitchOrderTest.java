@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Test;
 class SwitchOrderTest {
     private static final int HOSTS = 4;
 
-    /** Runs may have ended anywhere, and hosts have been away for any part of them. */
+    /** Earlier runs may have stopped at any step, and hosts may have been down for any part of them. */
     @Test
-    void fromAnyStagesAllGetThereAndNoStepPartsHostsThatWorkedTogether() {
+    void allHostsReachTlsFromAnyStagesWithoutLosingConnectivity() {
         TlsStage[] all = TlsStage.values();
         for (int start = 0; start < 1 << (2 * HOSTS); start++) {
             Map<String, TlsStage> stages = new TreeMap<>();
@@ -44,7 +44,7 @@ class SwitchOrderTest {
                 SwitchOrder.next(Map.of("a", TlsStage.PLAIN, "b", TlsStage.REQUIRES)));
     }
 
-    /** Whether each takes the connections of each. */
+    /** Returns whether every host accepts connections from every other host. */
     private static boolean areTogether(Map<String, TlsStage> stages) {
         return stages.values().stream().allMatch(from -> stages.values().stream()
                 .allMatch(to -> from.dialsTls() ? to != TlsStage.PLAIN : to.takesPlainText()));

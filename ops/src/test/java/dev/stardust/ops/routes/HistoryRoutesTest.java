@@ -20,7 +20,7 @@ class HistoryRoutesTest {
     }
 
     @Test
-    void aRollbackPassesOverUpdatesThatWentBackByThemselves() {
+    void aRollbackSkipsUpdatesThatWereRolledBackAutomatically() {
         assertEquals(2, before("old", "new", "old"));
         assertEquals(1, before("old", "new", "new", "new"));
         assertNull(before("only", "only"));

@@ -42,7 +42,7 @@ class UploadFolderTest {
     }
 
     @Test
-    void theSameFileGoesOnAlsoInAnotherProcess() throws IOException {
+    void resumesAnUploadAfterARestart() throws IOException {
         State begun = uploads.begin(file("a.raw", "1", "a"));
         assertEquals(0, begun.offset());
         uploads.put(begun.upload(), 0, new byte[] {1, 2, 3});
@@ -58,7 +58,7 @@ class UploadFolderTest {
     }
 
     @Test
-    void twoFilesForOneNameAreNotSentAtOnce() throws IOException {
+    void rejectsConcurrentUploadsForOneImageName() throws IOException {
         State one = uploads.begin(file("a.raw", "1", "a"));
         refused(ErrorCode.CONFLICT, "for an image a", () -> uploads.begin(file("b.raw", "1", "a")));
         assertNotEquals(one.upload(), uploads.begin(file("b.raw", "1", "b")).upload());
@@ -67,7 +67,7 @@ class UploadFolderTest {
     }
 
     @Test
-    void namesStayInTheFolder() throws IOException {
+    void fileNamesCannotEscapeTheUploadDirectory() throws IOException {
         for (String name : new String[] {"../../x", "..", "/etc/passwd", "a\nb", "x".repeat(4000)}) {
             Path path = Path.of(uploads.begin(file(name, "1", null)).path());
             assertEquals(dir.resolve("uploads"), path.normalize().getParent().getParent(), name);
@@ -78,7 +78,7 @@ class UploadFolderTest {
     }
 
     @Test
-    void whatHasNoRoomIsRefusedBeforeItComes() {
+    void rejectsAFileThatDoesNotFitBeforeItIsSent() {
         Uploads.File large = new Uploads.File("a", "/a", "1", null, 1L << 42);
         refused(ErrorCode.REFUSED, "are missing on the disk", () -> uploads.begin(large));
         refused(
@@ -88,7 +88,7 @@ class UploadFolderTest {
     }
 
     @Test
-    void whatNobodyCameBackForIsRemoved() throws IOException {
+    void deletesAbandonedUploads() throws IOException {
         State begun = uploads.begin(file("a", "1", null));
         uploads.removeOld(Duration.ofHours(1));
         assertTrue(Files.exists(Path.of(begun.path())));

@@ -8,15 +8,15 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Test;
 
-final class VolumeContentRoutesTest {
+final class VolumeClonerTest {
     @Test
     void aFailedCloneKeepsItsCodeAndNamesTheClonesThatWereCreated() {
         Throwable full = new CompletionException(new ClusterException(ErrorCode.REFUSED, "the host is full"));
-        ClusterException reported = VolumeContentRoutes.reportingCreated(full, List.of("a", "b"));
+        ClusterException reported = VolumeCloner.reportingCreated(full, List.of("a", "b"));
         assertEquals(ErrorCode.REFUSED, reported.code());
         assertEquals("the host is full; these clones were created: a, b", reported.getMessage());
         assertEquals(
                 "the host is full",
-                VolumeContentRoutes.reportingCreated(full, List.of()).getMessage());
+                VolumeCloner.reportingCreated(full, List.of()).getMessage());
     }
 }

@@ -1,0 +1,127 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.LeaseKeeper;
+import dev.stardust.cluster.registry.LeaseListener;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.ring.RingMembership;
+import dev.stardust.scheduler.host.Fence;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Registers this host in the cluster state and renews the lease that marks it as alive. It also remembers why the leases
+ * of other hosts ended.
+ */
+final class HostLease {
+    private static final Logger LOG = LoggerFactory.getLogger(HostLease.class);
+
+    /** Limits the wait at shutdown, because the last nodes of a cluster to stop have no quorum. */
+    private static final long RELEASE_TIMEOUT_MS = 3_000;
+
+    private static final int REPLICATION = 2;
+    private static final int RING_WEIGHT = 1;
+
+    private final String hostId;
+    private final RaftRegistry registry;
+    private final Catalog catalog;
+    private final Map<String, String> endReasons = new ConcurrentHashMap<>();
+    private LeaseKeeper keeper;
+    private volatile long validUntilNs;
+
+    HostLease(String hostId, RaftRegistry registry, Catalog catalog) {
+        this.hostId = hostId;
+        this.registry = registry;
+        this.catalog = catalog;
+    }
+
+    /** Starts recording why leases end, until the result is closed. */
+    AutoCloseable watchEnds() {
+        return registry.watch("", event -> {
+            if (event instanceof WatchEvent.LeaseEnded ended) {
+                endReasons.put(ended.lease(), ended.reason());
+            }
+        });
+    }
+
+    Optional<String> whyEnded(String host) {
+        return Optional.ofNullable(endReasons.get(LeaseKeeper.leaseOf(host)));
+    }
+
+    /**
+     * Writes the host entry and its first lease in one transaction, because a host without a lease counts as dead.
+     *
+     * @param fence is notified of each renewal; null if fencing is disabled
+     */
+    void acquire(HostEntry entry, Fence fence) throws IOException, InterruptedException {
+        String bootId = UUID.randomUUID().toString();
+        validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(Member.LEASE_TTL_MS);
+        List<Op> register = List.of(
+                Kind.HOSTS.put(hostId, entry),
+                Kind.STOPPED.delete(hostId),
+                Kind.FENCED.put(hostId, false),
+                Kind.COPIES.put(hostId, catalog.now().find(Kind.COPIES, hostId).orElse(CopyKeeper.NONE)),
+                new Op.LeaseRenew(LeaseKeeper.leaseOf(hostId), Member.LEASE_TTL_MS),
+                new Op.Put(LeaseKeeper.aliveKey(hostId), bootId, LeaseKeeper.leaseOf(hostId)));
+        Components.await(
+                "registering the host in the cluster state",
+                new HostNames(catalog).take(entry.name(), hostId, register));
+        keeper = LeaseKeeper.start(registry, hostId, bootId, Member.LEASE_TTL_MS, Fence::nowNs, new LeaseListener() {
+            @Override
+            public void confirmedUntil(long untilNs) {
+                validUntilNs = untilNs;
+                if (fence != null) {
+                    fence.confirmedUntil(untilNs);
+                }
+            }
+
+            @Override
+            public void lost() {
+                LOG.warn(
+                        "this host was taken for dead because its lease expired; its VMs that cannot fail over keep running");
+            }
+        });
+    }
+
+    /** Adds this host to the hash ring, so that it receives its share of the chunks. */
+    CompletionStage<?> joinRing() {
+        return new RingMembership(registry).join(hostId, RING_WEIGHT, REPLICATION);
+    }
+
+    boolean isExpired() {
+        return Fence.nowNs() - validUntilNs > 0;
+    }
+
+    void stopRenewing() {
+        keeper.close();
+    }
+
+    /** Releases the lease at shutdown, so that other hosts see this one as stopped and not as dead. */
+    void release() throws InterruptedException {
+        Op stopped = Kind.STOPPED.put(hostId, Long.toString(System.currentTimeMillis()));
+        // The lease ends early, before any fencing timer has stopped a VM.
+        Op unfenced = Kind.FENCED.put(hostId, false);
+        try {
+            keeper.release("given back", stopped, unfenced)
+                    .toCompletableFuture()
+                    .get(RELEASE_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.info("cannot notify the cluster that this node is stopping: {}", Causes.text(e));
+        }
+    }
+}

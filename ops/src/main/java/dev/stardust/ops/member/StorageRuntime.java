@@ -1,0 +1,110 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.arrival.DiskMender;
+import dev.stardust.chunk.format.DiskFile;
+import dev.stardust.chunk.memory.SharedDisks;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.ChunkPeers;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.cluster.ring.RingView;
+import dev.stardust.cluster.stream.AeronDriver;
+import dev.stardust.cluster.stream.DatagramSize;
+import dev.stardust.cluster.stream.StreamTransport;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.Sockets;
+import dev.stardust.vm.actor.FirstReads;
+import dev.stardust.vm.actor.VmDisks;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Starts the storage components of a node: the chunk store, the transport between hosts, and lazy loading of disks. */
+final class StorageRuntime {
+    private static final Logger LOG = LoggerFactory.getLogger(StorageRuntime.class);
+
+    /** The rest of a disk is loaded once its guest has not waited for a read for this long. */
+    private static final long QUIET_MS = 10_000;
+
+    /** How long the reads of a starting VM are recorded, for prefetching at later starts. */
+    private static final long RECORD_READS_MS = 20_000;
+
+    private static final Path SHARED_MEMORY = Path.of("/dev/shm");
+
+    private final AeronDriver aeron;
+    private final ChunkStore store;
+    private final ChunkNode chunks;
+    private final FirstReads firstReads;
+    private final MachineEvents machineEvents;
+    private final VmDisks disks;
+
+    StorageRuntime(Member member, ChunkPeers peers, Components components) throws IOException {
+        Settings settings = member.settings();
+        Path data = settings.data();
+        int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
+        aeron = components.add(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
+        StreamTransport transport = components
+                .add(StreamTransport.connect(aeron.folder(), member.streamEndpoint()))
+                .reserving()
+                .sealing(member.tlsStage().dialsTls());
+        store = components.add(ChunkStore.open(DataLayout.segments(data)).compressing(settings.zstdLevel()));
+        DiskFile.removeLeftovers(Member.temporary(settings));
+        member.catalog().holdBy(store);
+        RingView ring = new RingView();
+        components.add(ring.follow(member.registry()));
+        chunks = components.add(new ChunkNode(member.identity().hostId(), store, transport, ring, peers));
+        chunks.sparing(() -> member.catalog().now().full());
+        SharedDisks shared = sharedDisks(settings, store, components);
+        RingTier ringTier = chunks.tier();
+        DiskArrivals arrivals = components.add(new DiskArrivals(store, ringTier, QUIET_MS));
+        firstReads = new FirstReads(member.registry(), chunks::tier, arrivals, RECORD_READS_MS, member.blocking());
+        machineEvents =
+                new MachineEvents(shared, arrivals, components.add(new DiskMender(store, ringTier)), firstReads);
+        disks = new VmDisks(data, store, ringTier, shared, arrivals, firstReads);
+    }
+
+    /** Returns the in-memory disk cache, which is disabled on a host without usable shared memory. */
+    private static SharedDisks sharedDisks(Settings settings, ChunkStore store, Components components) {
+        long limitBytes = (long) settings.sharedMemoryMib() << 20;
+        try {
+            if (!HostSystem.IS_LINUX) {
+                throw new IOException(HostSystem.needsLinux("shared memory"));
+            }
+            Path folder = components
+                    .add(SharedFolder.make(settings.data(), SHARED_MEMORY))
+                    .path();
+            return components.add(new SharedDisks(folder, store, limitBytes));
+        } catch (IOException e) {
+            LOG.info("the in-memory cache of disks that VMs share is disabled: {}", e.toString());
+            return components.add(new SharedDisks(settings.data(), store, 0));
+        }
+    }
+
+    AeronDriver aeron() {
+        return aeron;
+    }
+
+    ChunkStore store() {
+        return store;
+    }
+
+    ChunkNode chunks() {
+        return chunks;
+    }
+
+    FirstReads firstReads() {
+        return firstReads;
+    }
+
+    MachineEvents machineEvents() {
+        return machineEvents;
+    }
+
+    VmDisks disks() {
+        return disks;
+    }
+}

@@ -1,0 +1,219 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.machine.KvmProof;
+import dev.stardust.hypervisor.machine.KvmSupport;
+import dev.stardust.migration.actor.HostDriver;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.actor.PageOffers;
+import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.ops.launch.Installation;
+import dev.stardust.scheduler.host.CatalogCare;
+import dev.stardust.vm.actor.ChunkBaseSaver;
+import dev.stardust.vm.actor.Consoles;
+import dev.stardust.vm.actor.GuestWork;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.LazyMemories;
+import dev.stardust.vm.actor.LeftMemories;
+import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.MovingVolumes;
+import dev.stardust.vm.actor.Replicas;
+import dev.stardust.vm.actor.SavedBoots;
+import dev.stardust.vm.actor.SerialLogs;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.NetworkSettings;
+import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.vm.worker.WorkerSettings;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutorService;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Starts the components of a node that run VMs: workers, guest networking, consoles, snapshots and volume replication. */
+final class VmRuntime {
+    private static final Logger LOG = LoggerFactory.getLogger(VmRuntime.class);
+
+    private final Member member;
+    private final Settings settings;
+    private final String hostId;
+    private final StorageRuntime storage;
+    private final Workers workers;
+    private final SerialLogs logs;
+    private final Consoles consoles;
+    private final GuestWork guests;
+
+    /** The VMs that workers were still running when the node started. */
+    private final Set<String> running;
+
+    private final Hypervisors hypervisors;
+    private final LocalVmHost vmHost;
+    private final ChunkBaseSaver saver;
+    private final LeftMemories leftMemories;
+    private final Replicas replicas;
+
+    /** @param probe the result of {@link #probeHypervisors} */
+    VmRuntime(
+            Member member,
+            StorageRuntime storage,
+            WorkerLauncher launcher,
+            Class<?> workerMain,
+            CompletionStage<Hypervisors> probe,
+            Components components)
+            throws IOException, InterruptedException {
+        this.member = member;
+        this.storage = storage;
+        settings = member.settings();
+        hostId = member.identity().hostId();
+        Path data = settings.data();
+        Catalog catalog = member.catalog();
+        ExecutorService blocking = member.blocking();
+        workers = components.add(Components.await(
+                "reconnecting to running workers",
+                Workers.open(workerSettings(workerMain), storage.machineEvents(), launcher)));
+        logs = new SerialLogs(DataLayout.vms(data), blocking);
+        consoles = components.add(new Consoles(DataLayout.vms(data), blocking));
+        SavedBoots boots = new SavedBoots(catalog, settings.fastBoot());
+        guests = components.add(new GuestWork(data, boots));
+        running = workers.vms();
+        HostNetwork network = components.add(network(member.address()));
+        network.recover(running);
+        hypervisors = Components.await("detecting the hypervisors", probe);
+        LOG.info(
+                "guests run on: {}; KVM: {}; QEMU: {}",
+                hypervisors.usable(),
+                hypervisors.kvm().why(),
+                hypervisors.qemu().why());
+        hypervisors.kvm().timeoutWarning().ifPresent(LOG::warn);
+        network.keep(hypervisors.kvm().usable()); // QEMU has its own NAT.
+        RingTier ringTier = storage.chunks().tier();
+        LazyMemories lazy =
+                components.add(new LazyMemories(ringTier, storage.firstReads(), workers, settings.lazyFromBytes()));
+        vmHost = components.add(
+                new LocalVmHost(data, ringTier, storage.disks(), lazy, workers, network, hypervisors, boots, blocking));
+        saver = new ChunkBaseSaver(data, storage.chunks(), vmHost, logs, blocking);
+        boots.keep(saver, workers::machine);
+        leftMemories = components.add(new LeftMemories(data, member.registry(), catalog, vmHost));
+        replicas = components.add(
+                new Replicas(hostId, catalog, storage.chunks(), vmHost, saver, Member.temporary(settings)));
+        storage.machineEvents().onOutbox(replicas::look);
+    }
+
+    /** Detects the hypervisors in the background. Probing KVM takes about a second, in which other components start. */
+    static CompletionStage<Hypervisors> probeHypervisors(Settings settings, ExecutorService blocking)
+            throws IOException {
+        Path folder = Files.createDirectories(DataLayout.kvmProbe(settings.data()));
+        return CompletableFuture.supplyAsync(() -> findHypervisors(settings, folder), blocking);
+    }
+
+    private static Hypervisors findHypervisors(Settings settings, Path folder) {
+        List<String> options = new ArrayList<>(WorkerSettings.DEFAULT_JAVA_OPTIONS);
+        options.addAll(Installation.readingArchive(Installation.Jvm.WORKER));
+        return Hypervisors.find(
+                settings.hypervisor(),
+                () -> settings.hypervisor() == Hypervisor.KVM
+                        ? KvmSupport.find(folder)
+                        : KvmProof.run(folder, options, System.getProperty("java.class.path")),
+                settings.accelerator());
+    }
+
+    /** Deletes the leftovers of VMs that no longer run, and takes over the VMs that still do. */
+    void resume(Keepers keepers) throws IOException {
+        vmHost.lookedAfterBy(new CatalogCare(hostId, member.catalog(), keepers.fence(), keepers.events()), replicas);
+        vmHost.removeLeftovers(running);
+        vmHost.resume(running);
+    }
+
+    Workers workers() {
+        return workers;
+    }
+
+    Hypervisors hypervisors() {
+        return hypervisors;
+    }
+
+    private WorkerSettings workerSettings(Class<?> workerMain) {
+        if (!settings.confine()) {
+            LOG.warn(
+                    "--confine off: workers run without a sandbox, so a guest that escapes from its VM has all of this node's privileges");
+        } else if (!HostSystem.IS_LINUX) {
+            LOG.warn(
+                    "workers are not confined (sandboxed) on this system, and guests have no network: see docs/guides/platforms.md");
+        }
+        return WorkerSettings.of(
+                        DataLayout.workers(settings.data()),
+                        hostId,
+                        member.identity().cluster(),
+                        System.getProperty("java.class.path"),
+                        workerMain.getName(),
+                        Stream.concat(
+                                        Installation.archiveOptions(Installation.Jvm.WORKER).stream(),
+                                        !member.speaksTls()
+                                                ? Stream.empty()
+                                                : WorkerSettings.SEALING_JAVA_OPTIONS.stream())
+                                .toList())
+                .confined(settings.confine());
+    }
+
+    private HostNetwork network(HostAddress self) throws IOException {
+        // Each node on a host needs its own bridge. Only the node on the default ports uses the default name.
+        String bridge = self.httpPort() == Settings.DEFAULT_PORT_BASE
+                ? NetworkSettings.DEFAULT_BRIDGE
+                : NetworkSettings.DEFAULT_BRIDGE + self.httpPort();
+        return new HostNetwork(
+                new NetworkSettings(
+                        hostId,
+                        DataLayout.networkState(settings.data()),
+                        Path.of("/run/stardust-" + bridge),
+                        settings.nat().isPasst() ? DataLayout.passt(settings.data()) : null,
+                        bridge,
+                        null,
+                        true),
+                new ProcessRunner());
+    }
+
+    Behavior<HostActor.Command> hostBehavior() {
+        return HostActor.create(hostId, vmHost, logs, consoles, guests, saver, workers::machine);
+    }
+
+    Behavior<Migrations.Command> migrationsBehavior(ActorRef<HostActor.Command> host) {
+        HostDriver driver = new HostDriver(hostId, settings.data(), member.streamEndpoint(), vmHost, workers, host)
+                .sealing(member.tlsStage().dialsTls())
+                .takingOver(() -> member.catalog().now().hosts().values().stream()
+                        .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
+                .announcing(storage.aeron()::expectStream)
+                .sparing(new PageOffers(leftMemories, storage.chunks()::tier, member.blocking()))
+                .taking(new MovingVolumes(hostId, member.catalog(), vmHost));
+        return Migrations.create(
+                hostId,
+                member.registry(),
+                driver,
+                other -> member.hosts().actor(other, Migrations.NAME),
+                workers::vms,
+                MigrationLimits.defaults().withDowntimeLimit(settings.downtimeLimitMs()));
+    }
+
+    /** Returns the steps that reconcile this host's VMs with the cluster state. */
+    CompletionStage<List<Inventory.Step>> inventory() {
+        return InventoryReader.read(hostId, member.catalog(), vmHost, workers);
+    }
+}

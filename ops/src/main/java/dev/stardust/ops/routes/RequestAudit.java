@@ -1,0 +1,47 @@
+package dev.stardust.ops.routes;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Operation;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Records API requests in the node's event log: who requested which action, and whether it failed. */
+final class RequestAudit {
+    private static final Pattern PATH_PARAMETER = Pattern.compile("\\{(\\w+)}");
+
+    private RequestAudit() {}
+
+    /** Returns the caller as events show it, or an empty string for an in-process call. */
+    static String caller(Call<?> call) {
+        return call.all(ApiServer.ASKER).stream().findFirst().orElse("");
+    }
+
+    /** Records the request, then runs it. Bodies and query strings are not recorded, because they may hold secrets. */
+    static <Q, A> CompletionStage<A> run(
+            Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+        Matcher first = PATH_PARAMETER.matcher(operation.path());
+        String name = first.find() && !call.all(first.group(1)).isEmpty()
+                ? call.word(first.group(1))
+                : call.body() instanceof JsonNode vm
+                        ? vm.path("name").asText("")
+                        : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
+        String action = RequestWords.of(operation, name);
+        String by = caller(call);
+        String vmId =
+                RequestWords.isAboutVm(action, name) ? member.catalog().now().idOf(name) : null;
+        EventLog events = member.keepers().events();
+        events.add("request", name, action, by, vmId);
+        return work.get().whenComplete((done, failure) -> {
+            if (failure != null) {
+                events.add("request", name, action + " failed: " + Causes.text(failure), by, vmId);
+            }
+        });
+    }
+}

@@ -1,0 +1,138 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Snapshots.Restore;
+import dev.stardust.ops.resource.Snapshots.Restored;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Keeping;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+
+/**
+ * Restores a VM to one of its snapshots, or resets it to its initial state. The VM's current state is saved as a snapshot
+ * first, unless the request discards it.
+ */
+final class VmRestorer {
+    private final Supplier<Member> node;
+    private final VmStarter starter;
+    private final Function<String, CompletionStage<?>> reboot;
+
+    /** @param reboot shuts the named VM down and boots it from its disks */
+    VmRestorer(Supplier<Member> node, VmStarter starter, Function<String, CompletionStage<?>> reboot) {
+        this.node = node;
+        this.starter = starter;
+        this.reboot = reboot;
+    }
+
+    CompletionStage<Restored> restore(String vm, Restore request, Job job) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            SnapshotEntry snapshot = SnapshotDesk.find(picture, request.snapshot());
+            picture.placed(vm);
+            if (!snapshot.spec().name().equals(vm)) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "cannot restore " + vm + ": snapshot " + request.snapshot() + " belongs to VM "
+                                + snapshot.spec().name()
+                                + ". To start a new VM from it, run 'stardust run --name NAME --from "
+                                + request.snapshot() + "'");
+            }
+            String name = request.snapshot();
+            Boolean earlierVm = snapshot.hasOwner(picture) ? null : true;
+            UnaryOperator<VmEntry> restored = entry -> entry.back(snapshot.back(name), name);
+            // Whether a snapshot without disks is restored or the VM only reboots is decided later.
+            return saveCurrentState(vm, name, request.forget(), snapshot.part() == null ? restored : null)
+                    .thenCompose(kept -> whyNotResumable(picture, snapshot).thenCompose(why -> {
+                        CompletionStage<?> started = why.isPresent() ? reboot.apply(vm) : recreate(vm, restored, job);
+                        return started.thenApply(done -> new Restored(vm, name, kept, why.orElse(null), earlierVm));
+                    }));
+        });
+    }
+
+    /** Returns why the VM cannot resume from a snapshot that has no disks, or empty if it can. */
+    private CompletionStage<Optional<String>> whyNotResumable(Picture picture, SnapshotEntry snapshot) {
+        if (snapshot.part() == null) {
+            return CompletableFuture.completedStage(Optional.empty());
+        }
+        if (!snapshot.ran()) {
+            return CompletableFuture.completedStage(
+                    Optional.of("the snapshot has device state but no memory, so it cannot be resumed"));
+        }
+        return node.get()
+                .snapshots()
+                .keep(picture, snapshot.spec().name(), new Keeping(false, true, 0))
+                .thenApply(now -> snapshot.unfitFor(now.spec()));
+    }
+
+    CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
+        // A failover from one of the earlier snapshots would undo the reset.
+        UnaryOperator<VmEntry> reset = entry -> entry.asMade().at(null);
+        return saveCurrentState(vm, "its initial state", request.forget(), reset)
+                .thenCompose(kept -> recreate(vm, reset, job).thenApply(done -> new Restored(vm, null, kept)));
+    }
+
+    /**
+     * Checks that the VM can be restored, and saves its current state. Returns the new snapshot's name, or null with
+     * {@code forget}.
+     *
+     * @param change planned first if not null, so that a refused restore leaves no snapshot
+     */
+    private CompletionStage<String> saveCurrentState(
+            String vm, String where, boolean forget, UnaryOperator<VmEntry> change) {
+        return node.get().catalog().current().thenCompose(picture -> {
+            picture.requireAlive(vm);
+            requireSnapshotSupport(picture);
+            if (picture.vms().get(vm).passing() != null) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot restore or reset VM " + vm
+                                + ": it was started with --rm, so stopping it for the restore would remove it. Start a new VM"
+                                + " instead, for example with 'stardust run --from SNAPSHOT'");
+            }
+            if (change != null) {
+                DeploymentPlan.of(
+                        picture, "", List.of(change.apply(picture.vms().get(vm))), DeployOptions.back(vm));
+            }
+            // SnapshotEntry recognizes automatic snapshots by the start of this message.
+            SnapshotDesk.Label label =
+                    new SnapshotDesk.Label(null, "before it went back to " + where, false, false, null, true);
+            return forget
+                    ? CompletableFuture.completedStage(null)
+                    : node.get().snapshots().create(vm, Keeping.WHOLE, label).thenApply(Map.Entry::getKey);
+        });
+    }
+
+    private CompletionStage<Plan> recreate(String vm, UnaryOperator<VmEntry> then, Job job) {
+        return node.get().catalog().current().thenCompose(now -> {
+            now.placed(vm);
+            return starter.start(now, List.of(then.apply(now.vms().get(vm))), DeployOptions.back(vm), job);
+        });
+    }
+
+    /** Rejects a cluster with a node that is too old to start VMs from snapshots safely. */
+    static void requireSnapshotSupport(Picture picture) {
+        picture.keepsMemory().ifPresent(host -> {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + host
+                            + " runs an older Stardust, which could restart a VM from saved memory that no longer matches"
+                            + " its disks: upgrade it first");
+        });
+    }
+}

@@ -1,0 +1,49 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.resource.Volumes.Moment;
+import dev.stardust.vm.actor.VolumeOrder.Verb;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/**
+ * Resets a volume to a snapshot or to its initial contents. The current contents are saved as a snapshot first, unless
+ * the request discards them.
+ */
+final class VolumeRestorer {
+    private final Supplier<Member> node;
+    private final VolumeContents contents;
+
+    VolumeRestorer(Supplier<Member> node, VolumeContents contents) {
+        this.node = node;
+        this.contents = contents;
+    }
+
+    CompletionStage<Volumes.WentBack> reset(String name, Volumes.GoBack request) {
+        return node.get().catalog().current().thenCompose(picture -> {
+            VolumeEntry volume = VolumeRoutes.find(picture, name);
+            String to = request.to() == null || VolumeRoutes.isSnapshot(request.to())
+                    ? request.to()
+                    : name + "@" + request.to();
+            VolumeSnapshot target = to == null
+                    ? VolumeSnapshot.now(volume.origin(), volume.sizeMib())
+                    : VolumeRoutes.findSnapshot(picture, to);
+            // Growing by zero bytes saves the contents and, like the reset itself, is rejected while a VM uses the
+            // volume.
+            CompletionStage<String> before = request.forget()
+                    ? CompletableFuture.completedStage(null)
+                    : contents.send(picture, Verb.GROW, name, volume, volume.origin())
+                            .thenCompose(done -> contents.registerSnapshot(
+                                    name, null, VolumeSnapshot.now(VolumeContents.manifestOf(done), volume.sizeMib())))
+                            .thenApply(Moment::name);
+            return before.thenCompose(snapshot -> contents.send(picture, Verb.REPLACE, name, volume, target.content())
+                    .thenCompose(done -> contents.recordSize(name, done, target.sizeMib()))
+                    .thenCompose(now -> node.get().snapshots().volumeWasReset(name))
+                    .thenApply(done -> new Volumes.WentBack(name, snapshot, target.orphaned())));
+        });
+    }
+}
