@@ -216,7 +216,7 @@ final class TlsSwitch {
                                 EventDesk.NAME,
                                 ACTORS_WITHIN,
                                 "checking the connection to its node",
-                                told -> new EventDesk.Read(-1, "", told))
+                                replyTo -> new EventDesk.Read(-1, "", replyTo))
                         .handle((page, failure) -> failure == null)
                         .toCompletableFuture()
                         .join())

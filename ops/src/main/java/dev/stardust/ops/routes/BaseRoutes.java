@@ -62,7 +62,7 @@ final class BaseRoutes {
                             host,
                             SAVE_TIMEOUT,
                             "saving VM " + vm + " as a base",
-                            told -> new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, told))
+                            replyTo -> new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))
                     .thenCompose(saved -> enter(member, request.name(), saved));
         });
     }

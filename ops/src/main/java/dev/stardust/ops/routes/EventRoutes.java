@@ -60,7 +60,7 @@ final class EventRoutes {
                                             EventDesk.NAME,
                                             TIMEOUT,
                                             "events",
-                                            told -> new EventDesk.Read(after, name, told))
+                                            replyTo -> new EventDesk.Read(after, name, replyTo))
                                     .exceptionally(silent -> null)
                                     .toCompletableFuture());
         }

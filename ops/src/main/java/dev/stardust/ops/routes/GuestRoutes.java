@@ -91,7 +91,7 @@ final class GuestRoutes {
     private CompletionStage<Log> log(String vm, long offset) {
         return node.get()
                 .<LogPart>askHostOf(
-                        vm, TIMEOUT, "reading the log of " + vm, told -> new GuestRequest.ReadLog(vm, offset, told))
+                        vm, TIMEOUT, "reading the log of " + vm, replyTo -> new GuestRequest.ReadLog(vm, offset, replyTo))
                 .thenApply(part -> {
                     requireNone(part.error(), ErrorCode.INTERNAL);
                     return new Log(part.data(), part.next(), part.more());
@@ -124,14 +124,14 @@ final class GuestRoutes {
                         vm,
                         TIMEOUT,
                         "accessing the console of " + vm,
-                        told -> new GuestRequest.AtConsole(
+                        replyTo -> new GuestRequest.AtConsole(
                                 vm,
                                 typed.session(),
                                 typed.serial(),
                                 typed.input() == null ? NOTHING : typed.input(),
                                 typed.columns(),
                                 typed.rows(),
-                                told))
+                                replyTo))
                 .thenApply(part -> {
                     requireNone(part.error(), ErrorCode.REFUSED);
                     return new Printed(part.data(), part.taken(), part.sized(), part.ended());
@@ -153,7 +153,7 @@ final class GuestRoutes {
                         vm,
                         order.session(),
                         "starting a command in " + vm,
-                        told -> new GuestRequest.BeginInGuest(vm, order.session(), wanted, told))
+                        replyTo -> new GuestRequest.BeginInGuest(vm, order.session(), wanted, replyTo))
                 .thenApply(part -> describe(vm, order.session(), part, 0));
     }
 
@@ -229,7 +229,7 @@ final class GuestRoutes {
                 vm,
                 session,
                 "communicating with a command in " + vm,
-                told -> new GuestRequest.AtGuest(vm, session, input, told));
+                replyTo -> new GuestRequest.AtGuest(vm, session, input, replyTo));
     }
 
     /**
@@ -300,7 +300,7 @@ final class GuestRoutes {
                         vm,
                         copy.copy(),
                         "starting a file copy with " + vm,
-                        told -> new GuestRequest.BeginCopy(vm, copy.copy(), order, told))
+                        replyTo -> new GuestRequest.BeginCopy(vm, copy.copy(), order, replyTo))
                 .thenApply(GuestRoutes::describe);
     }
 
@@ -316,7 +316,7 @@ final class GuestRoutes {
                         vm,
                         copy,
                         "copying a file to or from " + vm,
-                        told -> new GuestRequest.AtCopy(vm, copy, next, told))
+                        replyTo -> new GuestRequest.AtCopy(vm, copy, next, replyTo))
                 .thenApply(GuestRoutes::describe);
     }
 

@@ -152,7 +152,7 @@ final class HostRoutes {
                                 Migrations.NAME,
                                 LOOK_TIMEOUT,
                                 "reading the result of a migration",
-                                told -> new Migrations.GetProgress(last.attempt(), told))
+                                replyTo -> new Migrations.GetProgress(last.attempt(), replyTo))
                         .handle((progress, failure) -> "its last migration failed"
                                 + (failure == null
                                                 && progress.known()

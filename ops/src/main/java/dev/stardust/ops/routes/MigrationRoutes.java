@@ -79,7 +79,7 @@ final class MigrationRoutes {
                             Migrations.NAME,
                             LOOK_TIMEOUT,
                             "cancelling the migration",
-                            told -> new Migrations.Cancel(vm, told))
+                            replyTo -> new Migrations.Cancel(vm, replyTo))
                     .thenCompose(answer -> {
                         if (answer.code() != null) {
                             throw new ClusterException(answer.code(), answer.message());
@@ -161,7 +161,7 @@ final class MigrationRoutes {
                             Migrations.NAME,
                             LOOK_TIMEOUT,
                             "reading the progress of the migration",
-                            told -> new Migrations.GetProgress(attempt.id(), told))
+                            replyTo -> new Migrations.GetProgress(attempt.id(), replyTo))
                     .handle((progress, failure) -> {
                         if (failure == null && progress.known()) {
                             return told(progress);

@@ -245,7 +245,7 @@ final class VmRoutes {
                         vm,
                         QUICK,
                         "reading the device state of " + vm,
-                        told -> new GuestRequest.LookAtDevices(vm, told))
+                        replyTo -> new GuestRequest.LookAtDevices(vm, replyTo))
                 .thenApply(reports -> {
                     if (!reports.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, reports.error());
@@ -275,7 +275,7 @@ final class VmRoutes {
                         vm,
                         QUICK,
                         "setting the balloon of " + vm,
-                        told -> new HostActor.SetBalloon(vm, targetMib, told))
+                        replyTo -> new HostActor.SetBalloon(vm, targetMib, replyTo))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Ballooned(vm, targetMib);
@@ -302,7 +302,7 @@ final class VmRoutes {
     private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {
         String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
         return node.get()
-                .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, told -> new HostActor.Act(vm, verb, patienceS, cause, told))
+                .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Named(vm);

@@ -78,7 +78,7 @@ final class VolumeContents {
                         picture,
                         volume.host(),
                         "accessing volume " + name,
-                        told -> new VolumeOrder(verb, name, volume.sizeMib(), content, told));
+                        replyTo -> new VolumeOrder(verb, name, volume.sizeMib(), content, replyTo));
     }
 
     /** Returns whether the VM exists and its disks can be snapshotted while it runs. */

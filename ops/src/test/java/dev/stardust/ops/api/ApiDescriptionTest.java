@@ -39,13 +39,13 @@ class ApiDescriptionTest {
             delimiter = '|',
             textBlock =
                     """
-                    {}                   | needs the text field 'to'
-                    {"to": ""}           | needs the text field 'to'
-                    {"to": 5}            | field 'to' must be a text
-                    {"to": ["a"]}        | field 'to' must be a text
+                    {}                   | lacks the required field 'to'
+                    {"to": ""}           | lacks the required field 'to'
+                    {"to": 5}            | field 'to' must be a string
+                    {"to": ["a"]}        | field 'to' must be a string
                     []                   | body must be a JSON object
                     null                 | is null
-                    {"to": "a            | no JSON
+                    {"to": "a            | not valid JSON
                     """)
     void anInvalidRequestNamesTheField(String body, String reason) {
         ClusterException refused = assertThrows(ClusterException.class, () -> read(body));

@@ -89,7 +89,7 @@ final class SettingsTest {
                 parse(Map.of("STARDUST_HYPERVISOR", "kvm"), "--hypervisor", "auto")
                         .hypervisor());
         assertTrue(refused("--hypervisor", "xen").getMessage().contains("must be auto, kvm or qemu, not 'xen'"));
-        assertTrue(refused("--accel", "kvm").getMessage().contains("--hypervisor qemu keeps off /dev/kvm"));
+        assertTrue(refused("--accel", "kvm").getMessage().contains("--hypervisor qemu disables /dev/kvm"));
     }
 
     @Test

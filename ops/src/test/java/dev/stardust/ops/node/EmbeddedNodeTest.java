@@ -175,7 +175,7 @@ class EmbeddedNodeTest {
     void aNodeWhoseJoinWasRefusedCanCreateItsOwnCluster() throws Exception {
         try (EmbeddedNode namesake = start("two", folder.resolve("namesake"), "--hypervisor", "qemu")) {
             String why = refusal(namesake.join(one));
-            assertTrue(why.contains("there is a host named two already"), why);
+            assertTrue(why.contains("a host named two already exists"), why);
             String before = await(namesake.ask(Nodes.SELF, null)).id();
 
             await(namesake.ask(Nodes.INIT, null));
@@ -245,6 +245,21 @@ class EmbeddedNodeTest {
         removeVm("undone");
     }
 
+    @Test
+    @Order(2)
+    void clonesOfAVolumeSnapshotHaveItsContents() throws Exception {
+        await(one.ask(Volumes.CREATE, new Volumes.Create("master", "16MiB", "one")));
+        Volumes.Moment saved = await(one.ask(Volumes.SNAPSHOT, new Volumes.Keep("v1"), "volume", "master"));
+        await(one.ask(Volumes.CLONE, new Volumes.Copies(List.of("copy-1", "copy-2"), "two"), "volume", saved.name()));
+        for (String copy : List.of("copy-1", "copy-2")) {
+            assertEquals(saved.manifest(), await(one.ask(Volumes.EXPORT, null, "volume", copy)).manifest());
+            assertEquals("two", await(one.ask(Volumes.GET, null, "volume", copy)).host());
+            await(one.ask(Volumes.REMOVE, null, "volume", copy));
+        }
+        await(one.ask(Volumes.REMOVE, null, "volume", saved.name()));
+        await(one.ask(Volumes.REMOVE, null, "volume", "master"));
+    }
+
     /** The workers of these nodes have no fence, so the VMs cannot have a failover policy. */
     private static String failoverSource(String vm) throws Exception {
         return await(one.catalog().current()).vms().get(vm).at();
@@ -292,7 +307,7 @@ class EmbeddedNodeTest {
         String why = assertThrows(ExecutionException.class, () -> await(two.ask(Clusters.SECURE, null)))
                 .getCause()
                 .getMessage();
-        assertTrue(why.contains("host one has begun that"), why);
+        assertTrue(why.contains("the switch to TLS was started on host one"), why);
         assertEquals(Optional.empty(), two.service().door().tls());
     }
 

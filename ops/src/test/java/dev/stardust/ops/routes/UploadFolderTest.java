@@ -52,15 +52,15 @@ class UploadFolderTest {
         restarted.put(begun.upload(), 5, new byte[] {6});
         restarted.end(begun.upload(), 8);
         assertArrayEquals(new byte[] {1, 2, 3, 0, 0, 6, 0, 0}, Files.readAllBytes(Path.of(begun.path())));
-        refused(ErrorCode.CONFLICT, "of which 8", () -> restarted.end(begun.upload(), 7));
+        refused(ErrorCode.CONFLICT, "from the 8 bytes already received", () -> restarted.end(begun.upload(), 7));
         restarted.forget(Path.of(begun.path()));
-        refused(ErrorCode.NOT_FOUND, "no upload", () -> restarted.put(begun.upload(), 0, new byte[1]));
+        refused(ErrorCode.NOT_FOUND, "does not exist on this node", () -> restarted.put(begun.upload(), 0, new byte[1]));
     }
 
     @Test
     void rejectsConcurrentUploadsForOneImageName() throws IOException {
         State one = uploads.begin(file("a.raw", "1", "a"));
-        refused(ErrorCode.CONFLICT, "for an image a", () -> uploads.begin(file("b.raw", "1", "a")));
+        refused(ErrorCode.CONFLICT, "another upload for image a", () -> uploads.begin(file("b.raw", "1", "a")));
         assertNotEquals(one.upload(), uploads.begin(file("b.raw", "1", "b")).upload());
         uploads.remove(one.upload());
         uploads.begin(file("b.raw", "1", "a"));
@@ -73,17 +73,17 @@ class UploadFolderTest {
             assertEquals(dir.resolve("uploads"), path.normalize().getParent().getParent(), name);
             assertTrue(Files.isRegularFile(path), name);
         }
-        refused(ErrorCode.USAGE, "id of no upload", () -> uploads.put("../..", 0, new byte[1]));
-        refused(ErrorCode.USAGE, "id of no upload", () -> uploads.remove(".."));
+        refused(ErrorCode.USAGE, "is not a valid upload id", () -> uploads.put("../..", 0, new byte[1]));
+        refused(ErrorCode.USAGE, "is not a valid upload id", () -> uploads.remove(".."));
     }
 
     @Test
     void rejectsAFileThatDoesNotFitBeforeItIsSent() {
         Uploads.File large = new Uploads.File("a", "/a", "1", null, 1L << 42);
-        refused(ErrorCode.REFUSED, "are missing on the disk", () -> uploads.begin(large));
+        refused(ErrorCode.REFUSED, "not enough space to upload a", () -> uploads.begin(large));
         refused(
                 ErrorCode.USAGE,
-                "cannot be imported",
+                "cannot import a file of",
                 () -> uploads.begin(new Uploads.File("a", "/a", "1", null, Long.MAX_VALUE)));
     }
 
