@@ -62,7 +62,8 @@ final class BaseRoutes {
                             host,
                             SAVE_TIMEOUT,
                             "saving VM " + vm + " as a base",
-                            replyTo -> new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))
+                            replyTo ->
+                                    new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))
                     .thenCompose(saved -> enter(member, request.name(), saved));
         });
     }

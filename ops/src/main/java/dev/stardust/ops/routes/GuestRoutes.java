@@ -91,7 +91,10 @@ final class GuestRoutes {
     private CompletionStage<Log> log(String vm, long offset) {
         return node.get()
                 .<LogPart>askHostOf(
-                        vm, TIMEOUT, "reading the log of " + vm, replyTo -> new GuestRequest.ReadLog(vm, offset, replyTo))
+                        vm,
+                        TIMEOUT,
+                        "reading the log of " + vm,
+                        replyTo -> new GuestRequest.ReadLog(vm, offset, replyTo))
                 .thenApply(part -> {
                     requireNone(part.error(), ErrorCode.INTERNAL);
                     return new Log(part.data(), part.next(), part.more());

@@ -302,7 +302,8 @@ final class VmRoutes {
     private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {
         String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
         return node.get()
-                .<VmReply>askHostOf(vm, ACT_TIMEOUT, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
+                .<VmReply>askHostOf(
+                        vm, ACT_TIMEOUT, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Named(vm);

@@ -32,8 +32,7 @@ final class VolumeRestorer {
             VolumeSnapshot target = to == null
                     ? VolumeSnapshot.now(volume.origin(), volume.sizeMib())
                     : VolumeRoutes.findSnapshot(picture, to);
-            // Growing by zero bytes saves the contents and, like the reset itself, is rejected while a VM uses the
-            // volume.
+            // Growing by zero bytes saves the contents. Like the reset, it is rejected while a VM uses the volume.
             CompletionStage<String> before = request.forget()
                     ? CompletableFuture.completedStage(null)
                     : contents.send(picture, Verb.GROW, name, volume, volume.origin())

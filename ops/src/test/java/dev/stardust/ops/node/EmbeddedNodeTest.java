@@ -252,8 +252,11 @@ class EmbeddedNodeTest {
         Volumes.Moment saved = await(one.ask(Volumes.SNAPSHOT, new Volumes.Keep("v1"), "volume", "master"));
         await(one.ask(Volumes.CLONE, new Volumes.Copies(List.of("copy-1", "copy-2"), "two"), "volume", saved.name()));
         for (String copy : List.of("copy-1", "copy-2")) {
-            assertEquals(saved.manifest(), await(one.ask(Volumes.EXPORT, null, "volume", copy)).manifest());
-            assertEquals("two", await(one.ask(Volumes.GET, null, "volume", copy)).host());
+            assertEquals(
+                    saved.manifest(),
+                    await(one.ask(Volumes.EXPORT, null, "volume", copy)).manifest());
+            assertEquals(
+                    "two", await(one.ask(Volumes.GET, null, "volume", copy)).host());
             await(one.ask(Volumes.REMOVE, null, "volume", copy));
         }
         await(one.ask(Volumes.REMOVE, null, "volume", saved.name()));

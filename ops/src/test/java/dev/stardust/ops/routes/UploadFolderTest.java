@@ -54,7 +54,10 @@ class UploadFolderTest {
         assertArrayEquals(new byte[] {1, 2, 3, 0, 0, 6, 0, 0}, Files.readAllBytes(Path.of(begun.path())));
         refused(ErrorCode.CONFLICT, "from the 8 bytes already received", () -> restarted.end(begun.upload(), 7));
         restarted.forget(Path.of(begun.path()));
-        refused(ErrorCode.NOT_FOUND, "does not exist on this node", () -> restarted.put(begun.upload(), 0, new byte[1]));
+        refused(
+                ErrorCode.NOT_FOUND,
+                "does not exist on this node",
+                () -> restarted.put(begun.upload(), 0, new byte[1]));
     }
 
     @Test
