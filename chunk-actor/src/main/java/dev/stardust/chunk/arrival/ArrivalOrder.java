@@ -4,12 +4,13 @@ import java.util.BitSet;
 import java.util.stream.IntStream;
 
 /**
- * In what order the extents of a disk are brought that is read already: what readers wait for, then what starts from that disk
- * read first, then the rest from front to back, as soon as nobody has waited for a while: a start has disk and network to itself.
- * Each is given out once unless it comes back.
+ * Decides the order in which a lazily loaded disk fetches its missing extents. Extents that readers are waiting for
+ * come first, then the prefetch list (extents that earlier boots read first), then the rest from front to back. The
+ * rest is fetched only after a quiet period without waiting readers, so that it does not compete with a boot for disk
+ * and network. Each extent is handed out once, unless its fetch fails.
  */
 final class ArrivalOrder {
-    /** How many times as long nobody need wait at first: busy hosts take a while until a machine reads. */
+    /** The first quiet period is this many times longer: on a busy host, a VM takes a while to issue its first read. */
     private static final int FIRST_QUIET = 6;
 
     private final BitSet lacking;
@@ -17,16 +18,16 @@ final class ArrivalOrder {
     private final long quietNs;
     private long restFromNs;
 
-    /** What is read first, and how many of it were taken, or not lacking. */
+    /** The prefetch list, and the number of its entries that were already taken or skipped. */
     private int[] expected = {};
 
     private int passed;
 
     /**
-     * None is under way.
+     * Creates an order with no fetch in progress.
      *
-     * @param lacking what is not here; is kept
-     * @param quietNs how long nobody must have waited before the rest comes
+     * @param lacking the missing extents; this object keeps and modifies the set
+     * @param quietNs how long no reader must have waited before the background fetch starts
      */
     ArrivalOrder(BitSet lacking, long quietNs, long nowNs) {
         this.lacking = lacking;
@@ -34,24 +35,24 @@ final class ArrivalOrder {
         restFromNs = nowNs + FIRST_QUIET * quietNs;
     }
 
-    /** Readers wait for these. Those that are here, under way or nowhere are passed over. */
+    /** Marks extents that readers are waiting for. Skips those that are present, being fetched or out of range. */
     void await(int[] extents, long nowNs) {
         restFromNs = nowNs + quietNs;
         IntStream.of(extents).filter(this::isLacking).forEach(awaited::set);
     }
 
-    /** Starts read these first, in that order. */
+    /** Sets the prefetch list: the extents that a boot reads first, in that order. */
     void expect(int[] extents) {
         expected = extents;
         passed = 0;
     }
 
-    /** Takes up to so many that readers wait for. */
+    /** Takes up to {@code most} extents that readers are waiting for. */
     int[] takeAwaited(int most) {
         return take(awaited.stream().limit(most).toArray());
     }
 
-    /** Takes up to so many that nobody waits for yet. */
+    /** Takes up to {@code most} extents to prefetch. */
     int[] takeAhead(int most, long nowNs) {
         BitSet next = new BitSet();
         while (passed < expected.length && next.cardinality() < most) {
@@ -64,12 +65,12 @@ final class ArrivalOrder {
         return take((rest ? lacking : next).stream().limit(most).toArray());
     }
 
-    /** One that was taken did not come. */
+    /** Marks an extent as missing again after its fetch failed. */
     void giveBack(int extent) {
         lacking.set(extent);
     }
 
-    /** Whether none is lacking but those that were taken. */
+    /** Returns whether every missing extent has been handed out. */
     boolean isEmpty() {
         return lacking.isEmpty();
     }

@@ -18,14 +18,15 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * The file of a saved memory that is filled piece by piece, and the one beside it that tells its readers which pieces are there;
- * {@code docs/internals/formats-chunk.md}. Neither is synced before the end: they serve only until the host's next boot. For any thread.
+ * A lazily loaded memory file: holds a VM's saved memory and is filled in fixed-size pieces while guests already run on
+ * it. A marker file next to it shows readers which pieces are present ({@code docs/internals/formats-chunk.md}).
+ * Neither file is synced until loading completes, so they are valid only until the host reboots. Thread safe.
  */
 public final class ArrivingFile implements AutoCloseable {
-    /** How its name ends. */
+    /** The file name suffix. */
     public static final String END = ".arriving";
 
-    /** A reader maps each by itself, and a process has 65,530 mappings. */
+    /** Readers map each piece separately, and Linux limits a process to 65,530 mappings. */
     static final int MOST_PIECES = 16_384;
 
     private static final byte[] BEGIN = "SDARRIVE\1\0\0\0".getBytes(StandardCharsets.US_ASCII);
@@ -40,7 +41,7 @@ public final class ArrivingFile implements AutoCloseable {
     private final NativeFile data;
     private final NativeFile here;
 
-    /** Goes on with one of this boot. */
+    /** Opens a file that was created since the host last booted, to continue filling it. */
     ArrivingFile(Path file, Manifest manifest) throws IOException {
         this.manifest = manifest;
         shift = shift(manifest);
@@ -48,7 +49,8 @@ public final class ArrivingFile implements AutoCloseable {
         if (marks.length != PIECES_AT + MOST_PIECES
                 || !Arrays.equals(marks, 0, BEGIN.length, BEGIN, 0, BEGIN.length)
                 || marks[BEGIN.length] != shift) {
-            throw new IOException(here(file) + " is damaged or of another version: stop the VMs that use it");
+            throw new IOException(
+                    here(file) + " is damaged or was written by another version: stop the VMs that use it");
         }
         for (int piece = 0; piece < MOST_PIECES; piece++) {
             lacking.set(piece, marks[PIECES_AT + piece] == 0);
@@ -63,7 +65,7 @@ public final class ArrivingFile implements AutoCloseable {
         }
     }
 
-    /** Makes one anew, with the first piece and those that are zero. */
+    /** Creates or replaces the file. The first piece and all zero pieces are present on return. */
     public static void create(Path file, Manifest manifest, ChunkReader chunks) throws IOException {
         delete(file);
         int shift = shift(manifest);
@@ -82,28 +84,28 @@ public final class ArrivingFile implements AutoCloseable {
         }
     }
 
-    /** Those that {@link #create} reads. */
+    /** Returns the chunks that {@link #create} reads. */
     public static List<ChunkId> firstChunks(Manifest manifest) {
         return extents(manifest, shift(manifest), 0).mapToObj(manifest::id).toList();
     }
 
-    /** Deletes both files. */
+    /** Deletes the memory file and its marker file. */
     public static void delete(Path file) throws IOException {
         Files.deleteIfExists(here(file));
         Files.deleteIfExists(file);
     }
 
-    /** Whether the file of a base, which may be null, is one of these. */
+    /** Returns whether a base's memory file, which may be null, is lazily loaded. */
     public static boolean is(Object base) {
         return base != null && base.toString().endsWith(END);
     }
 
-    /** What tells which pieces are there. */
+    /** Returns the path of the marker file. */
     public static Path here(Path file) {
         return Path.of(file + ".here");
     }
 
-    /** Where the reader with that folder notes the pieces that it touches. */
+    /** Returns the file in which the reader with this directory lists the pieces that it accesses. */
     public static Path wanted(Path folder) {
         return folder.resolve("memory.wanted");
     }
@@ -117,7 +119,7 @@ public final class ArrivingFile implements AutoCloseable {
                 .takeWhile(extent -> manifest.offset(extent) >> shift <= piece);
     }
 
-    /** The pieces that were not there when it was opened. */
+    /** Returns the pieces that were missing when the file was opened. */
     BitSet lacking() {
         return (BitSet) lacking.clone();
     }
@@ -145,13 +147,13 @@ public final class ArrivingFile implements AutoCloseable {
         here.write(PIECES_AT + (long) piece, yes.address(), 1);
     }
 
-    /** All pieces are there. */
+    /** Marks the file as complete and syncs it. */
     void finish() throws IOException {
         here.write(WHOLE_AT, yes.address(), 1);
         data.sync();
     }
 
-    /** Gives it a second name, which only a whole and durable file has. */
+    /** Hard-links the file to its final name, which only a complete and durable file may have. */
     void link(Path whole) throws IOException {
         if (!Files.exists(whole)) {
             Files.createLink(whole, data.path());

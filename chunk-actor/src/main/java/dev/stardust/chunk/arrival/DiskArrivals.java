@@ -28,13 +28,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings the chunks of disks that machines of this host read already, and notes in their extent maps where they lie. What does not
- * come is tried again for as long as the disk is there. For any thread; nothing but closing blocks the caller.
+ * Loads disks lazily: fetches the missing chunks of disks that this host's VMs are already reading, and records each
+ * chunk's location in the disks' extent maps. Failed fetches are retried as long as the disk is in use. Thread safe;
+ * only {@link #close} blocks.
  */
 public final class DiskArrivals implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskArrivals.class);
 
-    /** What a reader waits for comes in at most so many requests at once for each disk, beside one of what nobody waits for. */
+    /**
+     * The limit of concurrent requests per disk for extents that readers wait for. One prefetch request runs in
+     * addition.
+     */
     private static final int AT_ONCE = 4;
 
     private static final int BATCH = 64;
@@ -45,7 +49,7 @@ public final class DiskArrivals implements AutoCloseable {
     private final ChunkTier source;
     private final long quietNs;
 
-    /** The one thread that keeps what follows. */
+    /** The only thread that accesses the state below. */
     private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, task -> {
         Thread thread = new Thread(task, "disk-arrivals");
         thread.setDaemon(true);
@@ -54,7 +58,7 @@ public final class DiskArrivals implements AutoCloseable {
 
     private final Map<ChunkId, Disk> disks = new HashMap<>();
 
-    /** A disk of which chunks are missing; all its readers have a map of their own. */
+    /** A disk with missing chunks. Each of its readers has its own extent map. */
     private static final class Disk {
         private final Manifest manifest;
         private final ArrivalOrder order;
@@ -62,7 +66,7 @@ public final class DiskArrivals implements AutoCloseable {
         private int awaitedUnderWay;
         private boolean aheadUnderWay;
 
-        /** When it was last said that it lacks what does not come; 0 if that is not so. */
+        /** When a fetch failure was last logged; 0 if the last fetch succeeded. */
         private long troubleNs;
 
         Disk(Manifest manifest, ArrivalOrder order) {
@@ -72,11 +76,11 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     /**
-     * None yet.
+     * Creates a loader without any disks.
      *
-     * @param store this host's
-     * @param source brings chunks there
-     * @param quietMs how long nobody must have waited for a part of a disk before the rest of it comes
+     * @param store this host's chunk store
+     * @param source fetches chunks into that store
+     * @param quietMs how long no reader must have waited for a disk before the rest of it is fetched
      */
     public DiskArrivals(ChunkStore store, ChunkTier source, long quietMs) {
         this.store = store;
@@ -86,10 +90,11 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     /**
-     * Brings what a disk lacks from now on.
+     * Starts fetching the missing chunks of a disk.
      *
-     * @param extents its map for one reader, made by {@code ExtentMap.writeArriving}; nothing is done if it lacked nothing then
-     * @param root of its manifest, which is here
+     * @param extents one reader's extent map, written by {@code ExtentMap.writeArriving}; ignored if no chunk was
+     *     missing then
+     * @param root the id of the disk's manifest, which must be on this host
      */
     public void add(Path extents, ChunkId root) {
         loop.execute(() -> {
@@ -99,7 +104,7 @@ public final class DiskArrivals implements AutoCloseable {
                     add(extents, map.get(), root, ManifestStore.read(root, store));
                 }
             } catch (IOException e) {
-                LOG.error("what the disk {} lacks cannot be brought: {}", extents, e.getMessage());
+                LOG.error("cannot start lazy loading of disk {}: {}", extents, e.getMessage());
             }
         });
     }
@@ -118,12 +123,12 @@ public final class DiskArrivals implements AutoCloseable {
         goOn(disk);
     }
 
-    /** Notes that readers wait for extents of a disk; unknown ones are passed over. */
+    /** Gives priority to extents that readers are waiting for. Unknown disks and extents are ignored. */
     public void want(ChunkId root, int[] extents) {
         order(root, order -> order.await(extents, System.nanoTime()));
     }
 
-    /** Notes what starts from a disk read first, in order; unknown ones are passed over. */
+    /** Sets the extents to prefetch, in the order in which a boot reads them. Unknown disks and extents are ignored. */
     public void expect(ChunkId root, int[] extents) {
         order(root, order -> order.expect(extents));
     }
@@ -138,7 +143,7 @@ public final class DiskArrivals implements AutoCloseable {
         });
     }
 
-    /** Nobody reads the disks any more whose maps are in that folder. */
+    /** Stops updating the extent maps in this directory, and stops loading disks that have no other reader. */
     public void release(Path folder) {
         loop.execute(() -> disks.values().removeIf(disk -> {
             disk.maps.entrySet().removeIf(map -> {
@@ -152,7 +157,7 @@ public final class DiskArrivals implements AutoCloseable {
         }));
     }
 
-    /** Looks after all disks now and then: what did not come is due again, and one that is here whole needs nothing more. */
+    /** Runs periodically: retries failed fetches and drops the disks that are complete. */
     private void tick() {
         disks.values().forEach(this::goOn);
         disks.values().removeIf(disk -> {
@@ -164,7 +169,7 @@ public final class DiskArrivals implements AutoCloseable {
         });
     }
 
-    /** Asks for what is next, unless enough is under way or nobody reads the disk any more. */
+    /** Starts the next fetches, unless the request limit is reached or the disk has no readers. */
     private void goOn(Disk disk) {
         if (disk.maps.isEmpty()) {
             return;
@@ -177,7 +182,7 @@ public final class DiskArrivals implements AutoCloseable {
             disk.awaitedUnderWay++;
             bring(disk, batch, came -> {
                 disk.awaitedUnderWay--;
-                goOn(disk); // Who still waits for what did not come asks again.
+                goOn(disk); // If the fetch failed, readers that still wait request the extents again.
             });
         }
         int[] batch = disk.aheadUnderWay ? new int[0] : disk.order.takeAhead(BATCH, System.nanoTime());
@@ -192,7 +197,7 @@ public final class DiskArrivals implements AutoCloseable {
         }
     }
 
-    /** @param then hears whether all have come */
+    /** @param then receives whether the whole batch was fetched */
     private void bring(Disk disk, int[] batch, Consumer<Boolean> then) {
         Set<ChunkId> ids = IntStream.of(batch).mapToObj(disk.manifest::id).collect(Collectors.toSet());
         CompletionStage<Void> unused = source.bring(ids)
@@ -210,7 +215,7 @@ public final class DiskArrivals implements AutoCloseable {
                         loop);
     }
 
-    /** Notes in maps where the chunk of an extent lies; whether it is here. */
+    /** Records the location of an extent's chunk in the maps. Returns whether the chunk is on this host. */
     private boolean note(Manifest manifest, int extent, Collection<ArrivingMap> maps) {
         boolean[] here = {false};
         try {
@@ -222,19 +227,22 @@ public final class DiskArrivals implements AutoCloseable {
                 here[0] = at.isPresent();
             });
         } catch (IOException e) {
-            LOG.warn("a chunk that has come is not noted: {}", e.getMessage());
+            LOG.warn("cannot record the location of a fetched chunk in the disk's extent map: {}", e.getMessage());
         }
         return here[0];
     }
 
-    /** Says once a minute what is wrong, and once when it is not any more. */
+    /** Logs failures at most once a minute, and logs the recovery once. */
     private static void tell(Disk disk, Throwable failure) {
         if (failure == null && disk.troubleNs != 0) {
             disk.troubleNs = 0;
-            LOG.info("what the disk {} lacks comes again", disk.maps.keySet());
+            LOG.info("lazy loading of disk {} has resumed", disk.maps.keySet());
         } else if (failure != null && (disk.troubleNs == 0 || System.nanoTime() - disk.troubleNs > TELL_AGAIN_NS)) {
             disk.troubleNs = System.nanoTime();
-            LOG.warn("what the disk {} lacks does not come: {}", disk.maps.keySet(), Causes.text(failure));
+            LOG.warn(
+                    "cannot fetch the missing chunks of disk {}, retrying: {}",
+                    disk.maps.keySet(),
+                    Causes.text(failure));
         }
     }
 
@@ -246,13 +254,13 @@ public final class DiskArrivals implements AutoCloseable {
         }
     }
 
-    /** Brings no more. Who reads such a disk waits for the next one of these. */
+    /** Stops fetching. Readers of incomplete disks wait until a new loader takes over. */
     @Override
     public void close() {
         loop.execute(() -> {
             disks.values().forEach(disk -> disk.maps.values().forEach(DiskArrivals::close));
             disks.clear();
         });
-        Daemons.finish(loop, "bringing disks");
+        Daemons.finish(loop, "lazy loading of disks");
     }
 }

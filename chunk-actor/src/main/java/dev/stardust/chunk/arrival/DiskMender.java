@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Mends chunks that readers of disks have found damaged: each is set aside, brought again from a copy, and its new place told by a
- * {@link MendNote}. For any thread; nothing but closing blocks the caller.
+ * Repairs chunks that a disk read found damaged: quarantines the chunk, fetches it again from a replica, and publishes
+ * its new location to the workers in a {@link MendNote}. Thread safe; only {@link #close} blocks.
  */
 public final class DiskMender implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskMender.class);
@@ -27,18 +27,18 @@ public final class DiskMender implements AutoCloseable {
     private final ChunkTier source;
     private final ScheduledExecutorService thread = Daemons.one("disk-mender");
 
-    // Of the thread alone.
+    // Accessed only by the repair thread.
     private final Set<ChunkId> underWay = new HashSet<>();
-    /** Damage seldom comes alone, and a manifest is large. */
+    /** The last manifest is cached: damage often affects several chunks of a disk, and manifests are large. */
     private Manifest last;
 
     private ChunkId lastRoot;
 
     /**
-     * Forgets the notes of the one before: readers that still need one ask again.
+     * Deletes the repair notes of the previous run. Readers that still need a repair request it again.
      *
-     * @param store this host's
-     * @param source brings chunks there
+     * @param store this host's chunk store
+     * @param source fetches chunks into that store
      */
     public DiskMender(ChunkStore store, ChunkTier source) throws IOException {
         this.store = store;
@@ -46,11 +46,11 @@ public final class DiskMender implements AutoCloseable {
         MendNote.clear(store.folder());
     }
 
-    /** A reader cannot read these extents of the disk with that manifest; unknown ones are passed over. */
+    /** Repairs the unreadable extents of the disk with manifest {@code root}. Unknown disks and extents are ignored. */
     public void mend(ChunkId root, int[] extents) {
         thread.execute(() -> {
             try {
-                // A worker is not believed: it gets nothing of a disk that is not on this host.
+                // Workers are not trusted: they cannot request chunks of a disk that is not on this host.
                 if (store.has(root)) {
                     Manifest manifest = manifest(root);
                     IntStream.of(extents)
@@ -60,7 +60,7 @@ public final class DiskMender implements AutoCloseable {
                             .forEach(this::mend);
                 }
             } catch (IOException e) {
-                LOG.warn("the disk {} cannot be mended: {}", root, e.getMessage());
+                LOG.warn("cannot repair the damaged chunks of disk {}: {}", root, e.getMessage());
             }
         });
     }
@@ -75,9 +75,11 @@ public final class DiskMender implements AutoCloseable {
 
     private void mend(ChunkId id) {
         try {
-            var unused = store.get(id); // Which sets it aside if it is damaged.
+            var unused = store.get(id); // The read quarantines the chunk if it is damaged.
         } catch (IOException e) {
-            LOG.warn("asking other hosts for a chunk that a guest waits for: {}", e.getMessage());
+            LOG.warn(
+                    "a guest is waiting for an unreadable chunk, fetching a replica from another host: {}",
+                    e.getMessage());
         }
         var unused = source.bring(Set.of(id)).whenCompleteAsync((brought, failure) -> tell(id, failure), thread);
     }
@@ -86,19 +88,20 @@ public final class DiskMender implements AutoCloseable {
         underWay.remove(id);
         if (failure != null) {
             LOG.error(
-                    "a guest gets an error of its disk; start the hosts that are away, or import its image again: {}",
+                    "cannot repair a damaged chunk, so a guest gets a disk I/O error; start the hosts that are"
+                            + " down, or import the VM's image again: {}",
                     Causes.text(failure));
         }
         try {
             MendNote.of(store.locateToKeep(id)).write(store.folder(), id);
         } catch (IOException e) {
-            LOG.warn("readers cannot be told what became of chunk {}: {}", id, e.getMessage());
+            LOG.warn("cannot report the result of repairing chunk {} to the workers: {}", id, e.getMessage());
         }
     }
 
-    /** What was asked for and is not answered is asked for again. */
+    /** Stops repairing. Readers repeat the requests that got no response. */
     @Override
     public void close() {
-        Daemons.finish(thread, "mending chunks");
+        Daemons.finish(thread, "chunk repair");
     }
 }

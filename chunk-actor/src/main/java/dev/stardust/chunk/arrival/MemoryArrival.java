@@ -24,8 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Fills an {@link ArrivingFile} that guests run on already. One thread brings what they wait for, another the rest; what does not come is
- * tried again until this is closed. For any thread.
+ * Loads a VM's saved memory lazily: fills an {@link ArrivingFile} while guests already run on it. One thread fetches
+ * the pieces that guests are waiting for, and another prefetches the rest. Failed fetches are retried until {@link
+ * #close}. Thread safe.
  */
 public final class MemoryArrival implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryArrival.class);
@@ -34,12 +35,15 @@ public final class MemoryArrival implements AutoCloseable {
     private static final int MOST_AWAITED = 64;
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Hears how it goes, on threads that must not wait. */
+    /** Receives progress events. It is called on the loading threads and must not block. */
     public interface Listener {
-        /** Guests have touched these pieces, in that order. */
+        /** Reports the pieces that guests have accessed, in order of access. */
         void touched(int[] pieces);
 
-        /** Whether pieces that are waited for fail to come, for the reader with that folder; told again and again while they do. */
+        /**
+         * Reports whether the reader with this directory is waiting for overdue pieces. Repeated while they are
+         * overdue.
+         */
         void isLate(Path reader, boolean late);
     }
 
@@ -49,14 +53,14 @@ public final class MemoryArrival implements AutoCloseable {
     private final Listener listener;
     private final int batch;
 
-    /** By their folders. */
+    /** Keyed by the reader's directory. */
     private final Map<Path, WantedPieces> readers = new ConcurrentHashMap<>();
 
     private final AtomicInteger threads = new AtomicInteger(2);
 
     private final AtomicReference<CompletableFuture<Void>> outcome = new AtomicReference<>(new CompletableFuture<>());
 
-    // Guarded by this. A piece may be brought by both threads: a guest is not to wait for the others of its batch.
+    // Guarded by this. Both threads may fetch the same piece, so that a guest need not wait for a whole prefetch batch.
     private final BitSet lacking;
     private final ArrivalOrder awaited;
     private final ArrivalOrder ahead;
@@ -65,9 +69,9 @@ public final class MemoryArrival implements AutoCloseable {
     private final AtomicBoolean complained = new AtomicBoolean();
 
     /**
-     * One that has not begun.
+     * Creates a loader; {@link #start} starts it.
      *
-     * @param whole the name that the file gets too when all is there
+     * @param whole the additional name that the file gets once it is complete
      */
     public MemoryArrival(Path arriving, Path whole, Manifest manifest, ChunkTier source, Listener listener)
             throws IOException {
@@ -81,33 +85,33 @@ public final class MemoryArrival implements AutoCloseable {
         ahead = new ArrivalOrder(file.lacking(), 0, System.nanoTime());
     }
 
-    /** Begins. */
+    /** Starts the loading threads. */
     public void start() {
         thread("memory-awaited", this::bringAwaited);
         thread("memory-ahead", this::bringAhead);
     }
 
-    /** Brings first what the reader with that folder wants, from the start of its list. */
+    /** Adds the reader with this directory. The pieces on its list get priority, from the start of the list. */
     public void add(Path reader) {
         readers.put(reader, new WantedPieces(reader));
     }
 
-    /** The folders of its readers; to remove one forgets it. */
+    /** Returns a live view of the readers' directories. Removing an element removes that reader. */
     public Set<Path> readers() {
         return readers.keySet();
     }
 
-    /** Starts touch these pieces first, in that order. */
+    /** Sets the pieces to prefetch, in the order in which a starting VM accesses them. */
     public synchronized void expect(int[] pieces) {
         ahead.expect(pieces);
     }
 
-    /** Completes when all is there, and fails the next time that something does not come. */
+    /** Returns a future that completes when the file is complete, or fails when the next fetch fails. */
     public CompletableFuture<Void> whole() {
         return outcome.get().copy();
     }
 
-    /** Whether it brings no more. */
+    /** Returns whether loading has finished or was stopped. */
     public boolean isOver() {
         return over;
     }
@@ -159,7 +163,7 @@ public final class MemoryArrival implements AutoCloseable {
         }
     }
 
-    /** Each piece by itself: one that does not come keeps no other from its guest. */
+    /** Fetches each piece separately, so that an unavailable piece does not delay the others. */
     private void bringAwaited(NativeBuffer scratch) {
         Map<Integer, CompletableFuture<?>> coming = new HashMap<>();
         BitSet open = new BitSet();
@@ -204,7 +208,7 @@ public final class MemoryArrival implements AutoCloseable {
             }
             return true;
         } catch (IOException | RuntimeException e) {
-            String why = "a part of the saved memory does not come: " + Causes.text(e);
+            String why = "cannot fetch part of the saved memory: " + Causes.text(e);
             if (!complained.getAndSet(true)) {
                 LOG.warn("{}: {}", whole, why);
             }
@@ -220,13 +224,13 @@ public final class MemoryArrival implements AutoCloseable {
             name();
             outcome.get().complete(null);
         } catch (IOException e) {
-            LOG.info("{} is not made: {}", whole, e.getMessage());
+            LOG.info("the saved memory file {} was not completed: {}", whole, e.getMessage());
             outcome.get().completeExceptionally(e);
         }
         over = true;
     }
 
-    /** Under the lock: once this is closed, the file's first name may be that of another. */
+    /** Synchronized with {@link #close}: afterwards the temporary name may belong to another file. */
     private synchronized void name() throws IOException {
         requireOpen();
         file.link(whole);
@@ -234,11 +238,11 @@ public final class MemoryArrival implements AutoCloseable {
 
     private void requireOpen() throws IOException {
         if (over) {
-            throw new IOException("the saved memory is not brought any more: try again");
+            throw new IOException("lazy loading of the saved memory was stopped: try again");
         }
     }
 
-    /** Brings no more. Its readers wait for the next one of these. */
+    /** Stops fetching. Readers wait until a new loader takes over. */
     @Override
     public synchronized void close() {
         over = true;

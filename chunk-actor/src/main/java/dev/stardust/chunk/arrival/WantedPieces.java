@@ -9,7 +9,10 @@ import java.util.BitSet;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
-/** What one reader of an {@link ArrivingFile} has touched. Its worker writes the list, so anything may be in it. For one thread. */
+/**
+ * Reads the list of memory pieces that one reader of a lazily loaded memory file ({@link ArrivingFile}) has accessed.
+ * The VM's worker writes the list, so its content is untrusted. Not thread safe.
+ */
 final class WantedPieces {
     private final Path list;
     private final BitSet all = new BitSet();
@@ -20,7 +23,7 @@ final class WantedPieces {
         list = ArrivingFile.wanted(reader);
     }
 
-    /** Those that were added since the last time, in their order. */
+    /** Returns the pieces that were added since the last call, in order. */
     int[] news() {
         long end = Math.min(list.toFile().length(), (long) ArrivingFile.MOST_PIECES * Integer.BYTES);
         if (end - readBytes < Integer.BYTES) {
@@ -37,11 +40,11 @@ final class WantedPieces {
             IntStream.of(pieces).forEach(all::set);
             return pieces;
         } catch (IOException e) {
-            return new int[0]; // Its VM was removed just now.
+            return new int[0]; // The VM has just been removed.
         }
     }
 
-    /** Tells whether it waits for any of these, unless it neither does nor did the last time. */
+    /** Reports whether the reader is waiting for any of these pieces. Reports "no" only once, after a "yes". */
     void tellIfLate(BitSet pieces, Consumer<Boolean> listener) {
         if (late || all.intersects(pieces)) {
             late = all.intersects(pieces);

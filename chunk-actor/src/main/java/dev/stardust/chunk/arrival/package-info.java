@@ -1,2 +1,5 @@
-/** Chunks of disks that are in use already and still come from elsewhere. */
+/**
+ * Lazy loading of disks and saved memory: fetches missing chunks while VMs already run on them, and repairs chunks that
+ * reads find damaged.
+ */
 package dev.stardust.chunk.arrival;

@@ -3,7 +3,9 @@ package dev.stardust.chunk.chunk;
 import java.nio.ByteBuffer;
 import org.agrona.UnsafeApi;
 
-/** BLAKE3-256 by the native library. All methods are thread safe and allocate nothing but the returned id. */
+/**
+ * Computes BLAKE3-256 hashes with the native library. All methods are thread safe and allocate only the returned id.
+ */
 public final class Blake3 {
     /** Bytes of a page for {@link #hashPages}. */
     public static final int PAGE_BYTES = 4096;
@@ -33,7 +35,7 @@ public final class Blake3 {
         return s.finish();
     }
 
-    /** The hash of a part of an array. */
+    /** Returns the hash of a range of an array. */
     public static ChunkId hash(byte[] bytes, int offset, int length) {
         Scratch s = SCRATCH.get();
         long copy = s.copy();
@@ -51,7 +53,7 @@ public final class Blake3 {
         return hash(bytes, 0, bytes.length);
     }
 
-    /** The hash of what lies between position and limit; the position stays. Direct buffers are not copied. */
+    /** Returns the hash of the buffer's remaining bytes, without moving its position. Direct buffers are not copied. */
     public static ChunkId hash(ByteBuffer buffer) {
         if (buffer.isDirect()) {
             return hash(NativeBuffer.addressOf(buffer), buffer.remaining());
@@ -83,7 +85,7 @@ public final class Blake3 {
         }
     }
 
-    /** As {@link #hashPages}, of blocks of 64 bytes. */
+    /** Like {@link #hashPages}, for blocks of 64 bytes. */
     public static void hashBlocks(long address, int blocks, long output) {
         Lanes lanes = SCRATCH.get().lanes();
         for (int done = 0; done < blocks; done += BATCH) {

@@ -7,9 +7,9 @@ import java.io.UncheckedIOException;
 import jnr.ffi.annotations.IgnoreError;
 
 /**
- * The C functions of libblake3 1.x ({@code blake3.h}, {@code blake3_impl.h}) as the jar of blake3-jni carries them for
- * Linux on x86-64. Addresses and sizes are plain longs: nothing is copied on the way.
- * Public only because jnr-ffi implements it from another class loader; use {@link Blake3}.
+ * Binds the C functions of libblake3 1.x ({@code blake3.h}, {@code blake3_impl.h}), which the blake3-jni jar ships for
+ * Linux on x86-64. Addresses and sizes are plain longs, so calls copy nothing. Public only because jnr-ffi implements
+ * it from another class loader; use {@link Blake3}.
  */
 public interface Blake3Library {
     /** {@code sizeof(blake3_hasher)}, rounded up; 1912 in libblake3 1.x. */
@@ -38,7 +38,7 @@ public interface Blake3Library {
             int flagsEnd,
             long output);
 
-    /** The library, or Java in its place where it does not run. */
+    /** Loads the native library, or returns a Java implementation on other platforms. */
     static Blake3Library load() {
         if (!HostSystem.IS_LINUX || !System.getProperty("os.arch").equals("amd64")) {
             return new JavaBlake3();
@@ -48,7 +48,7 @@ public interface Blake3Library {
             return PackedLibrary.load(
                     Blake3Library.class, "/libblake3.so", library -> library.blake3_hasher_init(scratch.address()));
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot unpack libblake3.so into the temp folder", e);
+            throw new UncheckedIOException("cannot unpack libblake3.so into the temporary directory", e);
         }
     }
 }

@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  * Thread safe; each thread keeps its own working memory and compression context.
  */
 public final class ChunkCodec {
-    /** The zstd level that chunks are stored with unless the user asks for another; docs/internals/performance.md has others. */
+    /** The default zstd level for stored chunks. docs/internals/performance.md compares other levels. */
     public static final int DEFAULT_LEVEL = 2;
 
     private static final int MAX_LEVEL = 19;
@@ -29,23 +29,27 @@ public final class ChunkCodec {
     private ChunkCodec() {}
 
     /**
-     * The stored form of {@code raw} (between position and limit, 1..65536 bytes). Its bytes are valid until this thread
-     * next calls this class: they lie in {@code raw} itself or in working memory.
+     * Returns the stored form of the remaining bytes of {@code raw} (1..65536). The result points into {@code raw} or
+     * into working memory, so it is valid only until this thread next calls this class.
      *
-     * @param level as {@link #requireLevel} takes it
+     * @param level the zstd level; see {@link #requireLevel}
      */
     public static StoredChunk encode(ChunkId id, ByteBuffer raw, int level) {
         int length = raw.remaining();
         if (length < 1 || length > FastCdc.MAX_CHUNK_BYTES) {
-            throw new IllegalArgumentException("a chunk has 1 to 65536 bytes, not " + length);
+            throw new IllegalArgumentException("a chunk must have 1 to 65536 bytes, not " + length);
         }
         return CODEC.get().compress(id, raw, length, level);
     }
 
-    /** The level given, from 1 (fast) to 19 (small). @throws IllegalArgumentException when there is none such */
+    /**
+     * Returns {@code level} if it is a valid zstd level, from 1 (fastest) to 19 (smallest).
+     *
+     * @throws IllegalArgumentException if it is out of range
+     */
     public static int requireLevel(int level) {
         if (level < 1 || level > MAX_LEVEL) {
-            throw new IllegalArgumentException("a zstd level is from 1 to " + MAX_LEVEL + ", not " + level);
+            throw new IllegalArgumentException("the zstd level must be from 1 to " + MAX_LEVEL + ", not " + level);
         }
         return level;
     }
@@ -69,10 +73,10 @@ public final class ChunkCodec {
     }
 
     /**
-     * Writes the raw bytes of {@code chunk} to {@code address}, which has room for {@code rawLength} bytes, and checks
-     * that they hash to its id.
+     * Decompresses {@code chunk} to {@code address}, which must have space for {@code rawLength} bytes, and verifies
+     * its hash.
      *
-     * @throws CorruptChunkException when they do not, or when they do not decompress to just {@code rawLength} bytes
+     * @throws CorruptChunkException if the hash differs from the id, or the length from {@code rawLength}
      */
     public static void decode(StoredChunk chunk, long address) throws CorruptChunkException {
         CODEC.get().decompress(chunk, address);
@@ -100,8 +104,8 @@ public final class ChunkCodec {
                 || rawLength > FastCdc.MAX_CHUNK_BYTES
                 || storedLength < 1
                 || (chunk.compressed() ? storedLength >= rawLength : storedLength != rawLength)) {
-            throw new CorruptChunkException("chunk " + chunk.id() + " has impossible lengths: " + rawLength + " raw, "
-                    + storedLength + " stored");
+            throw new CorruptChunkException("chunk " + chunk.id() + " has invalid lengths: " + rawLength
+                    + " bytes uncompressed, " + storedLength + " stored");
         }
         if (!chunk.compressed()) {
             NativeBuffer.copyFrom(chunk.bytes(), address);
@@ -116,10 +120,11 @@ public final class ChunkCodec {
                 n = decompressor.decompressDirectByteBuffer(
                         output.buffer(), 0, rawLength, source, source.position(), storedLength);
             } catch (ZstdException e) {
-                throw new CorruptChunkException("chunk " + chunk.id() + " does not decompress: " + e.getMessage(), e);
+                throw new CorruptChunkException("cannot decompress chunk " + chunk.id() + ": " + e.getMessage(), e);
             }
             if (n != rawLength) {
-                throw new CorruptChunkException("chunk " + chunk.id() + " has " + n + " bytes, not " + rawLength);
+                throw new CorruptChunkException(
+                        "chunk " + chunk.id() + " is corrupt: it has " + n + " bytes, not " + rawLength);
             }
             if (address != output.address()) {
                 NativeBuffer.copy(output.address(), address, rawLength);
@@ -127,7 +132,7 @@ public final class ChunkCodec {
         }
         ChunkId found = Blake3.hash(address, rawLength);
         if (!found.equals(chunk.id())) {
-            throw new CorruptChunkException("chunk " + chunk.id() + " holds the bytes of " + found);
+            throw new CorruptChunkException("chunk " + chunk.id() + " is corrupt: its content hashes to " + found);
         }
     }
 }

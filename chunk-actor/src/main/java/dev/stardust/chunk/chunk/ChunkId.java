@@ -5,8 +5,8 @@ import java.nio.ByteOrder;
 import java.util.HexFormat;
 
 /**
- * The BLAKE3-256 hash of a chunk's raw bytes: its name everywhere. Held as four longs, the first byte of the hash in
- * the highest byte of {@code w0}, so that comparing words compares the hashes as byte strings.
+ * Identifies a chunk by the BLAKE3-256 hash of its uncompressed bytes. The hash is held as four big-endian longs, so
+ * that comparing the words compares the hashes as byte strings.
  *
  * @param w0 bytes 0..7, big-endian
  * @param w1 bytes 8..15, big-endian
@@ -23,12 +23,12 @@ public record ChunkId(long w0, long w1, long w2, long w3) implements Comparable<
     /** The id in {@code bytes}, which must be 32 long. */
     public static ChunkId of(byte[] bytes) {
         if (bytes.length != BYTES) {
-            throw new IllegalArgumentException("a chunk id has " + BYTES + " bytes, not " + bytes.length);
+            throw new IllegalArgumentException("a chunk id must have " + BYTES + " bytes, not " + bytes.length);
         }
         return get(ByteBuffer.wrap(bytes), 0);
     }
 
-    /** The id in the 32 bytes at {@code index}, whatever the buffer's order; its position stays. */
+    /** Reads an id at {@code index}. Ignores the buffer's byte order and does not move its position. */
     public static ChunkId get(ByteBuffer buffer, int index) {
         boolean swap = buffer.order() == ByteOrder.LITTLE_ENDIAN;
         return new ChunkId(
@@ -50,12 +50,13 @@ public record ChunkId(long w0, long w1, long w2, long w3) implements Comparable<
     /** The id written as 64 hex digits of either case. */
     public static ChunkId ofHex(String hex) {
         if (hex.length() != 2 * BYTES) {
-            throw new IllegalArgumentException("a chunk id has " + 2 * BYTES + " hex digits, not " + hex.length());
+            throw new IllegalArgumentException(
+                    "a chunk id must have " + 2 * BYTES + " hex digits, not " + hex.length());
         }
         return of(HexFormat.of().parseHex(hex));
     }
 
-    /** Writes the 32 bytes at {@code index}, whatever the buffer's order; its position stays. */
+    /** Writes the id at {@code index}. Ignores the buffer's byte order and does not move its position. */
     public void put(ByteBuffer buffer, int index) {
         boolean swap = buffer.order() == ByteOrder.LITTLE_ENDIAN;
         buffer.putLong(index, word(w0, swap));
@@ -98,7 +99,7 @@ public record ChunkId(long w0, long w1, long w2, long w3) implements Comparable<
         return c == 0 ? Long.compareUnsigned(w3, o.w3) : c;
     }
 
-    /** The hash is uniform already: its first bits will do. */
+    /** The id is already uniformly distributed, so any 32 of its bits are a good hash code. */
     @Override
     public int hashCode() {
         return (int) w1;

@@ -2,7 +2,7 @@ package dev.stardust.chunk.chunk;
 
 import java.io.IOException;
 
-/** Bytes are not what their id, checksum or format says they must be. */
+/** Signals that stored or received data does not match its hash, checksum or format. */
 public final class CorruptChunkException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -3,35 +3,38 @@ package dev.stardust.chunk.chunk;
 import org.agrona.UnsafeApi;
 
 /**
- * Content-defined chunking: FastCDC (Xia et al., USENIX ATC 2016) with normalized chunking of level 2. A gear hash
- * rolls over the bytes; a cut falls where its masked bits are zero, with a stricter mask before the average size and a
- * looser one after it, never below the minimum and always at the maximum. Where the cuts fall depends only on the bytes
- * since the last cut.
+ * Splits data into content-defined chunks with FastCDC (Xia et al., USENIX ATC 2016), using normalized chunking of
+ * level 2. A gear hash rolls over the bytes, and a chunk ends where the hash's masked bits are zero. The mask is
+ * stricter before the average size and looser after it. Chunks never end below the minimum size and always end at the
+ * maximum. A boundary depends only on the bytes since the previous boundary.
  *
- * <p>Whether the masked, highest bits are zero is whether the hash is below a threshold, without signs. Here all hashes have
- * their highest bit flipped, so that one signed comparison tells. And since a byte is shifted out of the hash by the 64th
- * after it, the search goes on in two places at once, neither of which waits for the other.
+ * <p>Testing the highest bits for zero equals an unsigned comparison with a threshold. All hashes here have their
+ * highest bit flipped, so that one signed comparison suffices. A byte no longer affects the hash after 64 more bytes,
+ * so the search runs in two independent lanes at once.
  *
- * <p>The gear table is 256 outputs of SplitMix64 started at the ASCII bytes "Stardust"; changing it, the masks or the
- * sizes changes every cut, so that old and new data no longer deduplicate: golden tests pin them.
+ * <p>The gear table is 256 outputs of SplitMix64 seeded with the ASCII bytes "Stardust". Changing the table, the masks
+ * or the sizes moves every boundary, and new data would no longer deduplicate against old data. Golden tests pin them.
  */
 public final class FastCdc {
     /** A chunk never exceeds this, whatever the parameters. */
     public static final int MAX_CHUNK_BYTES = 64 << 10;
 
-    /** What disk images are cut with: 8, 32 and 64 KiB; docs/internals/performance.md has what others would store. */
+    /**
+     * The chunker for disk images: minimum 8, average 32 and maximum 64 KiB. docs/internals/performance.md compares
+     * other sizes.
+     */
     public static final FastCdc DISK = new FastCdc(8 << 10, 32 << 10, MAX_CHUNK_BYTES);
 
     private static final long SEED = 0x5374617264757374L;
     private static final int NORMALIZATION = 2;
 
-    /** After so many more bytes a byte has no part in the hash. */
+    /** A byte no longer affects the hash after this many further bytes. */
     private static final int WINDOW_BYTES = 64;
 
-    /** How far each of the two places of a search goes. */
+    /** The bytes that each of the two search lanes covers per step. */
     private static final int LANE_BYTES = 2048;
 
-    /** The hash of no bytes, and the table: with flipped highest bits. */
+    /** The initial hash and the gear table, both with the highest bit flipped. */
     private static final long START = Long.MIN_VALUE;
 
     private static final long[] GEAR = gear();
@@ -53,7 +56,7 @@ public final class FastCdc {
             throw new IllegalArgumentException("sizes must be 1 <= min <= average (a power of two) <= max");
         }
         if (max > MAX_CHUNK_BYTES) {
-            throw new IllegalArgumentException("a chunk has at most " + MAX_CHUNK_BYTES + " bytes");
+            throw new IllegalArgumentException("the maximum chunk size must not exceed " + MAX_CHUNK_BYTES + " bytes");
         }
         this.min = min;
         this.average = average;
@@ -63,19 +66,22 @@ public final class FastCdc {
         looseThreshold = threshold(bits - NORMALIZATION);
     }
 
-    /** Hashes below it have so many zeros in front: the bits that have seen the most bytes, since the hash shifts left. */
+    /**
+     * Returns the value below which a hash has {@code zeroBits} leading zeros. The hash shifts left, so its leading
+     * bits depend on the most bytes.
+     */
     private static long threshold(int zeroBits) {
         return START + (1L << (Long.SIZE - zeroBits));
     }
 
-    /** The longest chunk this cuts, in bytes. */
+    /** Returns the maximum chunk length in bytes. */
     public int maxBytes() {
         return max;
     }
 
     /**
-     * The length of the chunk that starts at {@code address}. {@code length} bytes follow there: at least
-     * {@link #maxBytes()}, or all there is up to the end of the data.
+     * Returns the length of the chunk that starts at {@code address}. {@code length} must be at least {@link
+     * #maxBytes()}, or cover all remaining data.
      */
     public int cut(long address, long length) {
         int end = (int) Math.min(length, max);
@@ -89,14 +95,16 @@ public final class FastCdc {
             for (; at + 2 * LANE_BYTES <= limit; at += 2 * LANE_BYTES) {
                 int second = at + LANE_BYTES;
                 long h2 = roll(0, address + second - WINDOW_BYTES, address + second);
-                for (int i = 0; i < LANE_BYTES; i += 2) { // Two steps, since the compiler does not unroll this.
+                for (int i = 0;
+                        i < LANE_BYTES;
+                        i += 2) { // Unrolled by hand, because the JIT compiler does not unroll this loop.
                     long a = address + at + i;
                     h1 = roll(h1, a);
                     if (h1 < threshold) {
                         return at + i + 1;
                     }
                     h2 = roll(h2, a + LANE_BYTES);
-                    if (h2 < threshold) { // What the first finds comes first.
+                    if (h2 < threshold) { // A boundary in the first lane takes precedence.
                         return search(address, at + i + 1, second, h1, threshold, second + i + 1);
                     }
                     h1 = roll(h1, a + 1);
@@ -119,7 +127,10 @@ public final class FastCdc {
         }
     }
 
-    /** Where behind {@code from} and up to {@code to} the hash first falls below the threshold, or {@code otherwise}. */
+    /**
+     * Returns the first position in {@code (from, to]} at which the hash falls below the threshold, or {@code
+     * otherwise}.
+     */
     private static int search(long address, int from, int to, long hash, long threshold, int otherwise) {
         long h = hash;
         for (int i = from; i < to; i++) {

@@ -3,7 +3,10 @@ package dev.stardust.chunk.chunk;
 import dev.stardust.hypervisor.libc.HostSystem;
 import org.apache.commons.codec.digest.Blake3;
 
-/** Where the native library is not loaded; some twenty times slower. A thread has one hasher, wherever its caller keeps that. */
+/**
+ * Implements BLAKE3 in Java for platforms without the native library; about twenty times slower. Each thread has one
+ * hasher, and the {@code hasher} address is ignored.
+ */
 final class JavaBlake3 implements Blake3Library {
     private static final int PIECE_BYTES = 64 << 10;
     private static final ThreadLocal<Blake3> HASHER = new ThreadLocal<>();

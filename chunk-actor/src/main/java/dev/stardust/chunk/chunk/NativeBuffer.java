@@ -6,8 +6,8 @@ import org.agrona.BufferUtil;
 import org.agrona.UnsafeApi;
 
 /**
- * Zeroed native memory, page-aligned, with its address; and the few operations on raw addresses that this module needs.
- * Freed when no longer reachable, so keep the object while its address is in use.
+ * A zeroed, page-aligned block of native memory, plus static operations on raw addresses. The memory is freed when the
+ * object becomes unreachable, so keep a reference while its address is in use.
  */
 public final class NativeBuffer {
     private static final int PAGE = 4096;
@@ -20,17 +20,19 @@ public final class NativeBuffer {
         address = BufferUtil.address(buffer);
     }
 
-    /** The memory as a little-endian buffer, position 0, limit at its capacity unless the user moved them. */
+    /**
+     * Returns the memory as a little-endian buffer. Position and limit span all of it unless a caller has moved them.
+     */
     public ByteBuffer buffer() {
         return buffer;
     }
 
-    /** Where the memory starts. */
+    /** Returns the start address. */
     public long address() {
         return address;
     }
 
-    /** Bytes of the memory. */
+    /** Returns the size in bytes. */
     public int capacity() {
         return buffer.capacity();
     }
@@ -43,7 +45,7 @@ public final class NativeBuffer {
         return BufferUtil.address(direct) + direct.position();
     }
 
-    /** Copies the bytes between a buffer's position and limit to a native address; the position stays. */
+    /** Copies a buffer's remaining bytes to a native address, without moving its position. */
     public static void copyFrom(ByteBuffer source, long address) {
         int length = source.remaining();
         if (source.isDirect()) {

@@ -1,2 +1,5 @@
-/** Chunks: their ids (BLAKE3), where data is cut into them (FastCDC), how they are compressed (zstd). */
+/**
+ * Chunks, the content-addressed blocks of up to 64 KiB in which all images, disks and memory are stored: their ids
+ * (BLAKE3), boundaries (FastCDC) and compression (zstd).
+ */
 package dev.stardust.chunk.chunk;

@@ -2,7 +2,10 @@ package dev.stardust.chunk.file;
 
 import java.io.IOException;
 
-/** A file of ours cannot be used as it is; the text names it and says what to do. */
+/**
+ * Signals that one of Stardust's own metadata files is damaged, of the wrong kind or too new. The message names the
+ * file and the remedy.
+ */
 public final class DamagedFileException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -5,7 +5,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** How packages are installed on this host, in words: hosts are not all of Debian, and packages are called otherwise elsewhere. */
+/**
+ * Builds the package install command that an error message suggests, for this host's package manager. Callers name the
+ * Debian package, and this class translates the name for other distributions.
+ */
 final class HostPackages {
     private static final Path PROGRAMS = Path.of("/usr/bin");
 
@@ -25,13 +28,13 @@ final class HostPackages {
     private HostPackages() {}
 
     /**
-     * What installs packages.
+     * A package manager.
      *
-     * @param names of packages that Debian calls otherwise
+     * @param names maps Debian package names to this distribution's, where they differ
      */
     private record Manager(String program, String verb, Map<String, String> names) {}
 
-    /** The command that installs what Debian has in that package. */
+    /** Returns the command that installs the equivalent of a Debian package. */
     static String install(String debianPackage) {
         return install(debianPackage, PROGRAMS);
     }
@@ -42,6 +45,6 @@ final class HostPackages {
                 .findFirst()
                 .map(manager -> manager.program() + " " + manager.verb() + " "
                         + manager.names().getOrDefault(debianPackage, debianPackage))
-                .orElse("Debian has it in the package " + debianPackage);
+                .orElse("on Debian, the package is " + debianPackage);
     }
 }

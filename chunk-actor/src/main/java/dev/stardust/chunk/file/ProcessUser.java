@@ -6,11 +6,11 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Who this process, and what it starts, runs as. */
+/** Identifies the user that this process and its children run as. */
 public final class ProcessUser {
     private ProcessUser() {}
 
-    /** The user's number. */
+    /** Returns the numeric user id. */
     public static int id() {
         try {
             return (Integer) Files.getAttribute(Path.of("/proc/self"), "unix:uid");

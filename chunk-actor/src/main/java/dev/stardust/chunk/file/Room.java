@@ -4,11 +4,14 @@ import dev.stardust.chunk.store.DiskFullException;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** What files that are only there for a while leave of a disk: more than guests do, so that these do not wait for them. */
+/**
+ * The free-space reserve for temporary files: stops downloads and conversions before they fill the host's disk. It is
+ * larger than the reserve for guest writes, so that temporary files do not block guests.
+ */
 public final class Room {
     private static final long LEFT_BYTES = 256L << 20;
 
-    /** Of a smaller disk. */
+    /** On a small disk, the reserve is the disk's size divided by this. */
     private static final int LEFT_SHARE = 16;
 
     private static final long LOOK_BYTES = 32L << 20;
@@ -16,12 +19,12 @@ public final class Room {
     private final Path folder;
     private long unseen;
 
-    /** Of a folder that much is written into. */
+    /** Creates a monitor for a directory that is about to receive a lot of data. */
     public Room(Path folder) {
         this.folder = folder;
     }
 
-    /** So much more was written: looks now and then, as {@link #require} does. */
+    /** Counts written bytes, and calls {@link #require} after every 32 MiB. */
     public void took(long bytes) throws IOException {
         unseen += bytes;
         if (unseen > LOOK_BYTES) {
@@ -30,16 +33,17 @@ public final class Room {
         }
     }
 
-    /** How many bytes are missing to write so many more into a folder; 0 if none are. */
+    /**
+     * Returns how many more free bytes are needed to write {@code bytes} into a directory and keep the reserve; 0 if
+     * they fit.
+     */
     public static long missing(Path folder, long bytes) {
         java.io.File disk = folder.toFile();
         long left = Math.min(LEFT_BYTES, disk.getTotalSpace() / LEFT_SHARE);
         return Math.max(0, bytes + left - disk.getUsableSpace());
     }
 
-    /**
-     * Fails with {@link DiskFullException} when the disk of that folder has not even what is to be left.
-     */
+    /** Throws {@link DiskFullException} if the directory's file system has less free space than the reserve. */
     public static void require(Path folder) throws IOException {
         if (missing(folder, 0) > 0) {
             throw new DiskFullException(folder);

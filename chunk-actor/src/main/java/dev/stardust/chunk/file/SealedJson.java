@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
- * A small JSON file with a head line that names its kind, version and checksum; see {@code docs/formats.md}. It is
- * replaced as a whole: written beside, fsynced, renamed, folder fsynced.
+ * Reads and writes small checksummed JSON files. A header line holds the file's kind, version and checksum; see {@code
+ * docs/formats.md}. Writes are atomic: write a temporary file, fsync it, rename it, fsync the directory.
  */
 public final class SealedJson {
     private static final Pattern HEAD =
@@ -29,12 +29,12 @@ public final class SealedJson {
 
     private SealedJson() {}
 
-    /** Loads what writing and reading values like this one takes: 40 ms the first time. */
+    /** Preloads the classes that serialize values of this type, which takes 40 ms the first time. */
     public static void warmUp(Object value) {
         try {
             JSON.readValue(JSON.writeValueAsBytes(value), value.getClass());
         } catch (IOException e) {
-            throw new IllegalArgumentException("cannot be read again: " + value, e);
+            throw new IllegalArgumentException("cannot convert this value to JSON and back: " + value, e);
         }
     }
 
@@ -64,10 +64,9 @@ public final class SealedJson {
     }
 
     /**
-     * Reads what {@link #write} wrote.
+     * Reads a file that {@link #write} wrote.
      *
-     * @throws DamagedFileException when the file is of another kind, of a newer version, or damaged; its text says what
-     *     to do
+     * @throws DamagedFileException if the file is damaged, of another kind or of a newer version
      */
     public static <T> T read(Path file, String kind, int version, Class<T> type) throws IOException {
         byte[] all = Files.readAllBytes(file);
@@ -77,11 +76,12 @@ public final class SealedJson {
         }
         Matcher head = HEAD.matcher(new String(all, 0, lineEnd, StandardCharsets.ISO_8859_1));
         if (!head.matches() || !head.group(1).equals(kind)) {
-            throw new DamagedFileException(file + " is no " + kind + " file: restore it from a backup or move it away");
+            throw new DamagedFileException(
+                    file + " is not a " + kind + " file: restore it from a backup or move it away");
         }
         if (Integer.parseInt(head.group(2)) > version) {
-            throw new DamagedFileException(file + " has version " + head.group(2) + ", this program knows up to "
-                    + version + ": use a newer stardust");
+            throw new DamagedFileException(file + " has version " + head.group(2)
+                    + ", but this release supports only up to " + version + ": use a newer stardust");
         }
         int start = Math.min(lineEnd + 1, all.length);
         byte[] body = java.util.Arrays.copyOfRange(all, start, all.length);
@@ -93,12 +93,11 @@ public final class SealedJson {
         try {
             return JSON.readValue(body, type);
         } catch (JsonProcessingException e) {
-            throw new DamagedFileException(
-                    file + " does not hold what a " + kind + " file holds: " + e.getOriginalMessage());
+            throw new DamagedFileException(file + " is not a valid " + kind + " file: " + e.getOriginalMessage());
         }
     }
 
-    /** Over kind and version too: a flipped bit in the head line is damage like any other. */
+    /** Also covers the kind and version, so that a flipped bit in the header line is detected. */
     private static String checksum(String kind, int version, byte[] body) {
         CRC32C crc = new CRC32C();
         crc.update((kind + " " + version).getBytes(StandardCharsets.US_ASCII));

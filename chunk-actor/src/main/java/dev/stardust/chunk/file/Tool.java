@@ -14,61 +14,66 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Programs of others that do a part of an import. */
+/**
+ * Runs external programs, such as qemu-img and mke2fs. If a program is missing, the error names the package to install.
+ */
 public final class Tool {
     private static final long TIMEOUT_S = 3_600;
     private static final long LOOK_MS = 50;
 
-    /** What programs that start others end with if there is no such one. */
+    /** The exit code with which shells and wrappers report "command not found". */
     private static final int MISSING = 127;
 
     private static final Path SBIN = Path.of("/usr/sbin");
 
     private Tool() {}
 
-    /** Writes what a program reads from its standard input. */
+    /** Writes a program's standard input. */
     @FunctionalInterface
     public interface Input {
         void writeTo(OutputStream stdin) throws IOException;
     }
 
-    /** Takes what a program writes to its standard output. */
+    /** Reads a program's standard output. */
     @FunctionalInterface
     public interface Output {
         void readFrom(InputStream stdout) throws IOException;
     }
 
-    /** What to call a program by that Debian may have where only root's shell looks. */
+    /**
+     * Returns the program's path in /usr/sbin if it is there, or else its name. On Debian, only root has /usr/sbin in
+     * PATH.
+     */
     public static String ofSystem(String program) {
         Path sbin = SBIN.resolve(program);
         return Files.isExecutable(sbin) ? sbin.toString() : program;
     }
 
     /**
-     * Runs a program to its end.
+     * Runs a program and waits for it to exit.
      *
-     * @param debianPackage which package has it
-     * @param purpose what it is for, in an error: "to read disk.qcow2"
-     * @return what it said
-     * @throws IOException when it is missing or fails, with what it said
+     * @param debianPackage the Debian package that provides the program
+     * @param purpose a phrase for error messages, such as "to read disk.qcow2"
+     * @return the program's standard output and standard error
+     * @throws IOException if the program is missing or fails; the message includes its output
      */
     public static String run(String debianPackage, String purpose, List<String> command) throws IOException {
         return run(debianPackage, purpose, command, stdin -> {});
     }
 
-    /** As the other, with something to read; an error of {@code input} itself is passed on. */
+    /** Runs a program with standard input from {@code input}. An exception from {@code input} is propagated. */
     public static String run(String debianPackage, String purpose, List<String> command, Input input)
             throws IOException {
         return run(debianPackage, purpose, command, input, () -> {});
     }
 
-    /** Looked at again and again while a program runs; it is ended if this fails. */
+    /** A check that is polled while a program runs. If it throws, the program is killed. */
     @FunctionalInterface
     public interface Watch {
         void look() throws IOException;
     }
 
-    /** As the other, while somebody watches. */
+    /** Runs a program with standard input from {@code input}, and polls {@code watch} until the program exits. */
     public static String run(String debianPackage, String purpose, List<String> command, Input input, Watch watch)
             throws IOException {
         Process process = start(debianPackage, purpose, command, true);
@@ -82,7 +87,7 @@ public final class Tool {
             }
             if (!over || process.exitValue() != 0) {
                 RunningTools.requireNotCancelled();
-                String text = over ? said.join() : "not done within " + TIMEOUT_S + " s";
+                String text = over ? said.join() : "timed out after " + TIMEOUT_S + " s";
                 IOException failure = new IOException(command.get(0) + " failed " + purpose + ": " + text);
                 if (unwritten != null) {
                     failure.addSuppressed(unwritten);
@@ -95,16 +100,16 @@ public final class Tool {
             return said.join();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted while " + command.get(0) + " ran " + purpose);
+            throw new InterruptedIOException("interrupted while running " + command.get(0) + " " + purpose);
         } finally {
             process.destroyForcibly();
         }
     }
 
     /**
-     * Runs a program to its end, whose output is read by {@code output}; what it says beside that is for errors.
+     * Runs a program and passes its standard output to {@code output}. Standard error is used only for error messages.
      *
-     * @throws IOException as {@link #run}, or what {@code output} fails with
+     * @throws IOException as {@link #run} does, or if {@code output} fails
      */
     public static void read(String debianPackage, String purpose, List<String> command, Output output)
             throws IOException {
@@ -116,14 +121,14 @@ public final class Tool {
             process.getInputStream().transferTo(OutputStream.nullOutputStream());
             if (!process.waitFor(TIMEOUT_S, TimeUnit.SECONDS) || process.exitValue() != 0) {
                 if (!process.isAlive() && process.exitValue() == MISSING) {
-                    throw new IOException("a program is missing " + purpose + ": install it ("
+                    throw new IOException("a program that is needed " + purpose + " is missing: install it ("
                             + HostPackages.install(debianPackage) + "); " + said.join());
                 }
                 throw new IOException(command.get(0) + " failed " + purpose + ": " + said.join());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted while " + command.get(0) + " ran " + purpose);
+            throw new InterruptedIOException("interrupted while running " + command.get(0) + " " + purpose);
         } finally {
             process.destroyForcibly();
         }
@@ -156,7 +161,10 @@ public final class Tool {
         }
     }
 
-    /** Returns what went wrong: a program that has ended says better why. */
+    /**
+     * Returns a write failure instead of throwing it: if the program has exited, its own output explains the cause
+     * better.
+     */
     private static IOException write(Input input, OutputStream stdin) {
         try (OutputStream out = new BufferedOutputStream(stdin)) {
             input.writeTo(out);

@@ -1,2 +1,5 @@
-/** Small files of ours, sealed by a checksum and replaced as a whole, and programs of the system that are run on files. */
+/**
+ * File and process utilities: checksummed JSON files, temporary directories, the free-space reserve, and running
+ * external programs.
+ */
 package dev.stardust.chunk.file;

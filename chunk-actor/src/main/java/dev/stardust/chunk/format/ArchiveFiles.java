@@ -12,9 +12,12 @@ import java.util.regex.Pattern;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
-/** The files of an image of a container, by their names in it: of a folder, or of a tar, which is unpacked into a spool. */
+/**
+ * Gives access by name to the files of a container image archive, which is either a directory or a tar. A tar is
+ * unpacked into a temporary file.
+ */
 final class ArchiveFiles implements AutoCloseable {
-    /** What lies at the top of OCI layouts, and of what docker, podman and skopeo save. */
+    /** The top-level names in OCI layouts and in archives that docker, podman and skopeo save. */
     private static final Pattern IN_AN_IMAGE = Pattern.compile(
             "(oci-layout|index\\.json|manifest\\.json|repositories|blobs|(sha256:)?[0-9a-f]{64}(\\.json|\\.tar|\\.tar\\.gz)?)(/.*)?");
 
@@ -22,7 +25,7 @@ final class ArchiveFiles implements AutoCloseable {
     private static final int MAX_FILES = 100_000;
     private static final int MAX_JSON_BYTES = 4 << 20;
 
-    /** Of the files, null if they are in the spool. */
+    /** The directory of the files; null if they are in the spool. */
     private final Path folder;
 
     private final Spool spool;
@@ -34,7 +37,7 @@ final class ArchiveFiles implements AutoCloseable {
         this.spool = spool;
     }
 
-    /** Whether a tar begins like one of an image of a container, and not like one of a tree of files. */
+    /** Returns whether a tar's first entry indicates a container image and not a plain file tree. */
     static boolean isOfImage(InputStream tar) throws IOException {
         TarArchiveInputStream in = new TarArchiveInputStream(tar, StandardCharsets.ISO_8859_1.name());
         for (TarArchiveEntry e = in.getNextEntry(); e != null; e = in.getNextEntry()) {
@@ -57,11 +60,11 @@ final class ArchiveFiles implements AutoCloseable {
         try {
             for (TarArchiveEntry e = in.getNextEntry(); e != null; e = in.getNextEntry()) {
                 if (files.ranges.size() > MAX_FILES) {
-                    throw new BadArchiveException("it has more than " + MAX_FILES + " files");
+                    throw new BadArchiveException("the archive has more than " + MAX_FILES + " files");
                 }
                 String path = MergedTree.normal(FileNames.ofLatin1(e.getName()));
                 if (e.isSymbolicLink() || e.isLink()) {
-                    // Layers that are alike may be links to each other.
+                    // Identical layers may be stored as links to each other.
                     String link = FileNames.ofLatin1(e.getLinkName());
                     String target = e.isLink() ? MergedTree.normal(link) : sibling(path, link);
                     Spool.Range range = files.ranges.get(target);
@@ -109,8 +112,9 @@ final class ArchiveFiles implements AutoCloseable {
      */
     InputStream open(String name) throws IOException {
         if (!has(name)) {
-            throw new BadArchiveException("the file '" + name
-                    + "' is missing in it: the image is truncated or incomplete. " + ImageFile.COPY_AGAIN);
+            throw new BadArchiveException(
+                    "the file '" + name + "' is missing from the container image, which is truncated or incomplete. "
+                            + ImageFile.COPY_AGAIN);
         }
         if (folder != null) {
             return Files.newInputStream(inFolder(name), LinkOption.NOFOLLOW_LINKS);
@@ -118,13 +122,13 @@ final class ArchiveFiles implements AutoCloseable {
         return ranges.get(name).open();
     }
 
-    /** A file that describes others, whole. */
+    /** Reads a whole JSON file, such as a manifest. */
     byte[] json(String name) throws IOException {
         try (InputStream in = open(name)) {
             byte[] bytes = in.readNBytes(MAX_JSON_BYTES + 1);
             if (bytes.length > MAX_JSON_BYTES) {
-                throw new BadArchiveException(
-                        "the file '" + name + "' in it has more than " + MAX_JSON_BYTES + " bytes");
+                throw new BadArchiveException("the file '" + name + "' in the container image exceeds the limit of "
+                        + MAX_JSON_BYTES + " bytes");
             }
             return bytes;
         }

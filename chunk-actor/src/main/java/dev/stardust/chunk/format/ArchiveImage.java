@@ -7,9 +7,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** Disks of archives: tars of a tree of files, OCI image layouts, and what {@code docker save} writes. */
+/**
+ * Builds ext4 disk images from archives: tars of a file tree, OCI image layouts, and the output of {@code docker save}.
+ */
 public final class ArchiveImage {
-    /** What an archive unpacks to at most: beyond that it is taken for a bomb. */
+    /** The limit of an archive's unpacked size, as protection against decompression bombs. */
     public static final long MAX_BYTES = 64L << 30;
 
     private static final int BLOCK_BYTES = 512;
@@ -18,7 +20,7 @@ public final class ArchiveImage {
 
     private ArchiveImage() {}
 
-    /** Whether a file is a tar, compressed or not, or a folder an OCI image layout. */
+    /** Returns whether the path is a tar, compressed or not, or a directory with an OCI image layout. */
     public static boolean is(Path path) throws IOException {
         if (Files.isDirectory(path)) {
             return Files.isRegularFile(path.resolve("oci-layout"));
@@ -35,23 +37,23 @@ public final class ArchiveImage {
         try {
             return Compressed.unpacked(file).readNBytes(BLOCK_BYTES);
         } catch (IOException e) {
-            return new byte[0]; // It is damaged, or only begins as if it were compressed.
+            return new byte[0]; // The file is damaged, or only looks compressed.
         }
     }
 
     /**
-     * Makes an ext4 of an archive.
+     * Creates an ext4 file system from an archive.
      *
-     * @param image a file that is there and empty
-     * @param folder takes what is in between
-     * @return what a container of it is to run, empty if the archive is no image of a container
-     * @throws BadArchiveException when the archive is damaged, or leads out of its tree
+     * @param image an existing empty file
+     * @param folder a directory for temporary files
+     * @return the container configuration; empty if the archive is not a container image
+     * @throws BadArchiveException if the archive is damaged or has paths outside its root
      */
     public static Optional<ContainerConfig> make(Path archive, Path image, Path folder) throws IOException {
         return make(archive, image, folder, Ext4.Shape.FITTING);
     }
 
-    /** As the other, an ext4 of that shape. */
+    /** Creates an ext4 file system with the given size and UUID from an archive. */
     public static Optional<ContainerConfig> make(Path archive, Path image, Path folder, Ext4.Shape shape)
             throws IOException {
         try (Spool spool = new Spool(folder, MAX_BYTES)) {
@@ -63,9 +65,9 @@ public final class ArchiveImage {
     }
 
     /**
-     * Reads the tree of an archive.
+     * Reads an archive's file tree.
      *
-     * @param spool takes its files' bytes
+     * @param spool receives the files' contents
      */
     static MergedTree read(Path archive, Spool spool, Path folder) throws IOException {
         MergedTree tree = new MergedTree();

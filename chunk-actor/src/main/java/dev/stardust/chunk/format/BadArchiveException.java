@@ -2,7 +2,7 @@ package dev.stardust.chunk.format;
 
 import java.io.IOException;
 
-/** An archive that is damaged, or asks for what no archive may. */
+/** Signals that an archive or disk image is damaged, unsupported or unsafe to unpack. */
 public final class BadArchiveException extends IOException {
     private static final long serialVersionUID = 1;
 

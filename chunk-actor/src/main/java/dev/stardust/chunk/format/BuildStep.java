@@ -6,20 +6,20 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A step in which an image of a container was built, as its configuration tells it (image-spec 1.1, {@code config.md}, {@code history}).
+ * One entry of a container image's build history (image-spec 1.1, {@code config.md}, {@code history}).
  *
- * @param made when, as the image has it; null if it does not say
- * @param by the command that did it; null if the image does not say
- * @param comment what its author says of it, or null
+ * @param made the creation time as the image states it; null if absent
+ * @param by the command that created the step; null if absent
+ * @param comment the author's comment; null if absent
  */
 public record BuildStep(String made, String by, String comment) {
     private static final int MAX_STEPS = 200;
     private static final int MAX_TEXT = 1000;
 
-    /** Of all texts together: they become a part of a value of the registry. */
+    /** The limit for all texts together, because they are stored in one value of the cluster state. */
     private static final int MAX_BYTES = 12 << 10;
 
-    /** The steps of a configuration, the oldest first; those that are too many are left out. */
+    /** Returns a configuration's steps, oldest first. Steps beyond the limits are dropped. */
     static List<BuildStep> of(JsonNode configuration) {
         List<BuildStep> steps = new ArrayList<>();
         int left = MAX_BYTES;

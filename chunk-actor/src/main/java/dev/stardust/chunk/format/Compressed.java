@@ -26,7 +26,7 @@ public final class Compressed {
     private static final int LOOKED_AT = 10;
     private static final int BUFFER_BYTES = 1 << 16;
 
-    /** What {@code xz -9} needs; a file may ask for gigabytes. */
+    /** The memory limit, which is enough for {@code xz -9}. A file could otherwise demand gigabytes. */
     private static final int MOST_XZ_KIB = 66 << 10;
 
     private Compressed() {}

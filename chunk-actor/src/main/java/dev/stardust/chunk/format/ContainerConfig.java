@@ -10,15 +10,16 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * What a container of an image is to run, and how the image was built (image-spec 1.1, {@code config.md}; Docker's is the same here).
+ * A container image's run configuration and build history (image-spec 1.1, {@code config.md}; Docker's format is the
+ * same here).
  *
  * @param command the entry point and its arguments; empty if the image has none
- * @param entrypoint how many words of that are the entry point
- * @param variables its environment
- * @param folder where it starts, or null
- * @param user name or number of its user, perhaps with :GROUP behind it, or null for root
- * @param stopSignal what asks it to end, as the image has it, or null
- * @param steps in which it was built, the oldest first; empty if it does not tell them
+ * @param entrypoint the number of leading elements of {@code command} that are the entry point
+ * @param variables the environment variables
+ * @param folder the working directory, or null
+ * @param user the user's name or id, optionally with :GROUP; null for root
+ * @param stopSignal the signal that stops the container, or null
+ * @param steps the build history, oldest first; may be empty
  */
 public record ContainerConfig(
         List<String> command,
@@ -31,7 +32,7 @@ public record ContainerConfig(
     private static final int MAX_TEXTS = 256;
     private static final int MAX_TEXT = 4096;
 
-    /** Of all texts together as JSON: they become a part of a value of the registry. */
+    /** The limit for all texts together as JSON, because they are stored in one value of the cluster state. */
     private static final int MAX_ALL_BYTES = 48 << 10;
 
     private static final Pattern TEXT = Pattern.compile("[^\\x00]{0," + MAX_TEXT + "}");
@@ -46,7 +47,7 @@ public record ContainerConfig(
         steps = List.copyOf(steps);
     }
 
-    /** One that does not tell how it was built. */
+    /** Creates a configuration without build history. */
     ContainerConfig(
             List<String> command,
             int entrypoint,
@@ -57,16 +58,16 @@ public record ContainerConfig(
         this(command, entrypoint, variables, folder, user, stopSignal, List.of());
     }
 
-    /** The same, built in these steps. */
+    /** Returns a copy with this build history. */
     ContainerConfig builtIn(List<BuildStep> others) {
         return new ContainerConfig(command, entrypoint, variables, folder, user, stopSignal, others);
     }
 
     /**
-     * Reads the part {@code config} of an image's configuration.
+     * Parses the {@code config} object of an image's configuration.
      *
-     * @param image for errors
-     * @throws BadArchiveException when it is not as the specification has it, or too long
+     * @param image the image's name, for errors
+     * @throws BadArchiveException if it violates the specification or is too large
      */
     static ContainerConfig of(String image, JsonNode config) throws BadArchiveException {
         Reader in = new Reader(image, config);
@@ -123,14 +124,17 @@ public record ContainerConfig(
         private String checked(String field, JsonNode text, Pattern form) throws BadArchiveException {
             check(text.isTextual() && form.matcher(text.asText()).matches(), field, text.toString());
             allBytes += text.toString().getBytes(StandardCharsets.UTF_8).length;
-            check(allBytes <= MAX_ALL_BYTES, field, "more than " + MAX_ALL_BYTES + " bytes with all before it");
+            check(
+                    allBytes <= MAX_ALL_BYTES,
+                    field,
+                    "the configuration exceeds the limit of " + MAX_ALL_BYTES + " bytes");
             return text.asText();
         }
 
         void check(boolean ok, String field, String found) throws BadArchiveException {
             if (!ok) {
                 String shown = found.replaceAll("\\p{Cntrl}", "?");
-                throw new BadArchiveException(image + " has a configuration whose " + field + " cannot be: "
+                throw new BadArchiveException(image + " has an invalid " + field + " in its configuration: "
                         + shown.substring(0, Math.min(shown.length(), 100)));
             }
         }

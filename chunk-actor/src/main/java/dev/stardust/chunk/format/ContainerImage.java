@@ -11,8 +11,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The layers of an image of a container, lowest first: of an OCI image layout (image-spec 1.1, {@code image-layout.md}) or of what
- * {@code docker save} writes ({@code manifest.json}). What a digest is given for is checked.
+ * Reads a container image from an OCI image layout (image-spec 1.1, {@code image-layout.md}) or a {@code docker save}
+ * archive, and applies its layers, lowest first. Every digest that the image provides is verified.
  */
 final class ContainerImage {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -21,11 +21,7 @@ final class ContainerImage {
     private final String name;
     private final ArchiveFiles files;
 
-    /**
-     * An image whose files are there.
-     *
-     * @param name for errors
-     */
+    /** @param name the image's name, for errors */
     ContainerImage(String name, ArchiveFiles files) {
         this.name = name;
         this.files = files;
@@ -41,27 +37,28 @@ final class ContainerImage {
     private record Layer(String file, String packed, String unpacked) {}
 
     /**
-     * What an image is made of.
+     * An image's layers and configuration.
      *
      * @param layers lowest first
-     * @param config the configuration's JSON, null if it has none
+     * @param config the configuration's JSON
      */
     private record Parts(List<Layer> layers, JsonNode config) {}
 
     /**
      * Applies all layers to a tree.
      *
-     * @return what a container of it is to run, and how it was built
+     * @return the image's run configuration and build history
      */
     ContainerConfig applyTo(TarLayer tree) throws IOException {
         boolean layout = files.has("oci-layout");
         if (!layout && !files.has("manifest.json")) {
-            throw new BadArchiveException(name + " looks like an image of a container, but has neither oci-layout nor"
-                    + " manifest.json in it");
+            throw new BadArchiveException(
+                    name + " looks like a container image, but contains neither oci-layout nor manifest.json");
         }
         Parts parts = layout ? ofLayout() : ofDocker();
         if (parts.layers().size() > MAX_LAYERS) {
-            throw new BadArchiveException(name + " has " + parts.layers().size() + " layers");
+            throw new BadArchiveException(
+                    name + " has " + parts.layers().size() + " layers, but the limit is " + MAX_LAYERS);
         }
         ContainerConfig config =
                 ContainerConfig.of(name, parts.config().path("config")).builtIn(BuildStep.of(parts.config()));
@@ -108,7 +105,7 @@ final class ContainerImage {
         return new ImageChoice(name, descriptor -> files.has(blob(digest(descriptor))) ? checked(descriptor) : null);
     }
 
-    /** The JSON that a descriptor leads to. */
+    /** Reads the JSON that a descriptor references, and verifies its digest. */
     private JsonNode checked(JsonNode descriptor) throws IOException {
         String digest = digest(descriptor);
         byte[] bytes = files.json(blob(digest));
@@ -124,7 +121,7 @@ final class ContainerImage {
         String digest = descriptor.path("digest").asText();
         if (!digest.matches("sha256:[0-9a-f]{64}")) {
             throw new BadArchiveException(
-                    name + " names something by the digest '" + digest + "': SHA-256 is known only");
+                    name + " uses the unsupported digest '" + digest + "': only SHA-256 is supported");
         }
         return digest.substring("sha256:".length());
     }
@@ -136,7 +133,8 @@ final class ContainerImage {
     private Parts ofDocker() throws IOException {
         JsonNode images = parse("manifest.json", files.json("manifest.json"));
         if (images.size() != 1) {
-            throw new BadArchiveException(name + " has " + images.size() + " images: save just one");
+            throw new BadArchiveException(name + " has " + images.size()
+                    + " images, but only one can be imported: save each image to its own archive");
         }
         JsonNode image = images.get(0);
         String file = image.path("Config").asText();
@@ -155,7 +153,7 @@ final class ContainerImage {
         try {
             return JSON.readTree(bytes);
         } catch (IOException e) {
-            throw new BadArchiveException(name + ", " + file + " is no JSON: " + e.getMessage(), e);
+            throw new BadArchiveException(name + ", " + file + " is not valid JSON: " + e.getMessage(), e);
         }
     }
 }

@@ -3,7 +3,7 @@ package dev.stardust.chunk.format;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** The bytes of a regular file, wherever they are. */
+/** The content of a regular file in an imported file tree, independent of where the bytes are stored. */
 interface Content {
     Content NONE = new Content() {
         @Override
@@ -13,12 +13,12 @@ interface Content {
 
         @Override
         public void copyTo(OutputStream to) {
-            // There are none.
+            // The file is empty.
         }
     };
 
     long sizeBytes();
 
-    /** Writes all of them; several times if asked to. */
+    /** Writes the whole content. May be called repeatedly. */
     void copyTo(OutputStream to) throws IOException;
 }

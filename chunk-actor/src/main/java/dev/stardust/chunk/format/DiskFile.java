@@ -14,11 +14,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a disk is made of, as {@link DiskData}: a raw image, one of another format, or files that become a file system of their
- * own: a folder's, an archive's, a container's.
+ * Opens any supported import source as a raw disk ({@link DiskData}). Raw images are read directly, and other disk
+ * formats are converted. A directory, an archive or a container image becomes a new ext4 file system.
  */
 public final class DiskFile implements DiskData {
-    /** A zip of a compressed OVA. */
+    /** The deepest supported nesting: a zip of a compressed OVA. */
     private static final int MOST_WRAPPINGS = 3;
 
     private final String name;
@@ -35,27 +35,27 @@ public final class DiskFile implements DiskData {
         this.container = container;
     }
 
-    /** Makes a raw image. */
+    /** Converts a source to a raw image. */
     @FunctionalInterface
     private interface Maker {
         /**
-         * Fills {@code raw}, which is there and empty; {@code folder} takes what is in between. Returns what a container
-         * of it is to run, if it is of one.
+         * Fills the existing empty file {@code raw}, using {@code folder} for temporary files. Returns the container
+         * configuration if the source has one.
          */
         Optional<ContainerConfig> make(Path source, Path raw, Path folder) throws IOException;
     }
 
     /**
-     * Opens a raw image, one of another format, a folder, or an archive, compressed or not.
+     * Opens a disk image of any supported format, a directory or an archive, compressed or not.
      *
-     * @param folder takes a raw copy of what is not raw, until this is closed
-     * @throws IOException that says what it seems to be if that is no disk
+     * @param folder holds the converted raw copy until this is closed
+     * @throws IOException if the source is not a disk; the message names its apparent type
      */
     public static DiskFile open(Path source, Path folder) throws IOException {
         return open(source, source.toString(), folder);
     }
 
-    /** As the other; {@code name} is what users know it by. */
+    /** Opens a source, and calls it {@code name} in messages. */
     public static DiskFile open(Path source, String name, Path folder) throws IOException {
         return open(source, source, name, folder);
     }
@@ -86,13 +86,13 @@ public final class DiskFile implements DiskData {
             }
             if (Files.isRegularFile(current) && Files.size(current) == 0) {
                 throw new IOException((name.equals("-") ? "the standard input" : name)
-                        + " has 0 bytes: see whether the command or download that was to fill it failed");
+                        + " has 0 bytes: check whether the command or download that produced it failed");
             }
             Maker maker = maker(current);
             if (maker == null) {
                 Optional<String> other = Files.isRegularFile(current) ? NoDisk.seems(current) : Optional.empty();
                 if (other.isPresent()) {
-                    throw new IOException(name + " is no disk: it seems to be " + other.get());
+                    throw new IOException(name + " is not a disk image: it seems to be " + other.get());
                 }
                 if (Files.isRegularFile(current)) {
                     RawLayout.check(current);
@@ -119,9 +119,10 @@ public final class DiskFile implements DiskData {
     }
 
     /**
-     * The same disk as guests can have it, whose sectors are of 512 bytes: one that was laid out for 4096 gets another partition table.
+     * Returns the disk with 512-byte sectors, as guests need it. A disk that was partitioned for 4096-byte sectors gets
+     * a second partition table.
      *
-     * @return this, or one beside it, which is closed first
+     * @return this disk, or a new one that must be closed before this one
      */
     public DiskFile forGuests(Path folder) throws IOException {
         if (!WideSectors.is(path)) {
@@ -154,7 +155,7 @@ public final class DiskFile implements DiskData {
         }
     }
 
-    /** Users know the file that they gave. */
+    /** Replaces a temporary path in an error with the name that the user gave. */
     private static IOException named(IOException e, Path current, String name) {
         String message = String.valueOf(e.getMessage());
         return !current.toString().equals(name) && message.contains(current.toString())
@@ -162,14 +163,14 @@ public final class DiskFile implements DiskData {
                 : e;
     }
 
-    /** Removes what a crash has left in a folder of copies, with the folder. */
+    /** Removes a temporary directory that a crash left behind. */
     public static void removeLeftovers(Path folder) throws IOException {
         if (Files.isDirectory(folder)) {
             TemporaryDirectory.remove(folder);
         }
     }
 
-    /** Null for what is raw. */
+    /** Returns null for a raw image. */
     private static Maker maker(Path source) throws IOException {
         boolean tree = Files.isDirectory(source);
         if (!tree && !Files.isRegularFile(source)) {
@@ -192,17 +193,17 @@ public final class DiskFile implements DiskData {
                 .orElse(null);
     }
 
-    /** The raw image that is read; only until this is closed if it is a copy. */
+    /** Returns the raw image. A converted copy exists only until this is closed. */
     public Path path() {
         return path;
     }
 
-    /** What a container of it is to run, if it is the image of one. */
+    /** Returns the run configuration if the source is a container image. */
     public Optional<ContainerConfig> container() {
         return Optional.ofNullable(container);
     }
 
-    /** In which steps it was built, if it is the image of a container that tells them. */
+    /** Returns the build history if the source is a container image that has one. */
     public List<BuildStep> steps() {
         return container == null ? List.of() : container.steps();
     }

@@ -11,14 +11,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/** File systems made of folders, by {@code mke2fs}: owners, modes, links and extended attributes stay. */
+/**
+ * Creates ext4 file systems from directories with {@code mke2fs}, preserving owners, modes, links and extended
+ * attributes.
+ */
 public final class Ext4 {
     static final String PACKAGE = "e2fsprogs";
 
     private static final int BLOCK_BYTES = 4096;
     private static final int INODE_BYTES = 256;
 
-    /** Room for the journal, for groups' tables, and for whoever boots it. It is a hole as long as nobody writes there. */
+    /**
+     * Extra space for the journal, the block group tables and the guest's writes. It stays a hole until it is written.
+     */
     private static final long ROOM_BYTES = 128L << 20;
 
     private static final int BYTES_PER_INODE = 16_384;
@@ -29,35 +34,35 @@ public final class Ext4 {
     private Ext4() {}
 
     /**
-     * What a file system is to be like.
+     * The size and UUID of a file system to create.
      *
-     * @param sizeBytes its size, or 0 for what its files need and some room
-     * @param uuid its UUID, from which its folders' hashes are seeded too, or null for one by chance
+     * @param sizeBytes the size, or 0 to fit the files with some free space
+     * @param uuid the UUID, which also seeds the directory hashes; null for a random one
      */
     public record Shape(long sizeBytes, UUID uuid) {
-        /** As large as need be. */
+        /** Just large enough for the files, with a random UUID. */
         public static final Shape FITTING = new Shape(0, null);
     }
 
-    /** Makes an image of what is in a folder; {@code image} is a file that is there and empty. */
+    /** Creates an image of a directory's contents in {@code image}, an existing empty file. */
     public static void make(Path folder, Path image) throws IOException {
         Size size = new Size();
         Files.walkFileTree(folder, new Sizes(size));
-        Tool.run(PACKAGE, "to make an image of " + folder, command(folder, image, size, Shape.FITTING));
+        Tool.run(PACKAGE, "to create a disk image from " + folder, command(folder, image, size, Shape.FITTING));
     }
 
     /**
-     * What makes an image of a folder of that size.
+     * Returns the mke2fs command for a directory of this size.
      *
-     * @throws IOException when the files do not fit
+     * @throws IOException if the files do not fit
      */
     static List<String> command(Path folder, Path image, Size size, Shape shape) throws IOException {
-        // A disk of a given size is to be filled: it gets as many inodes as mke2fs gives one of that size.
+        // A disk with an explicit size is meant to be filled, so it gets at least mke2fs's default number of inodes.
         long inodes = Math.max(size.inodes + size.inodes / 8 + SPARE_INODES, shape.sizeBytes() / BYTES_PER_INODE);
         long bytes = size.bytes + size.bytes / 16 + inodes * INODE_BYTES + ROOM_BYTES;
         if (shape.sizeBytes() != 0) {
             if (shape.sizeBytes() < bytes) {
-                throw new IOException("its files need a disk of " + mib(bytes) + " MiB at least");
+                throw new IOException("the files need a disk of at least " + mib(bytes) + " MiB");
             }
             bytes = shape.sizeBytes();
         }
@@ -82,7 +87,7 @@ public final class Ext4 {
         return (bytes + (1 << 20) - 1) / (1 << 20);
     }
 
-    /** What files take in a file system. */
+    /** Sums the space and inodes that files need. */
     static final class Size {
         private long bytes;
         private long inodes;

@@ -24,8 +24,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The files of an ext2, 3 or 4 that fills an image, read by debugfs, which never mounts it. Files are asked for by their
- * inodes' numbers: names of a hostile image do not get into a command.
+ * Reads the files of an ext2, ext3 or ext4 image with debugfs, without mounting it. Files are requested by inode
+ * number, so that file names from a malicious image never appear in a command.
  */
 public final class ExtFiles {
     private static final long ROOT = 2;
@@ -37,7 +37,7 @@ public final class ExtFiles {
 
     public static final int MOST_PATH_CHARACTERS = 20_000_000;
 
-    /** What debugfs says before it answers a request of a script. */
+    /** The echo that debugfs prints before the response to each request of a script. */
     private static final Pattern REQUEST = Pattern.compile("debugfs: [a-z_]+ .*<([0-9]+)>.*");
 
     /** {@code ls -p}: inode, mode, owner, group, name, size. */
@@ -51,7 +51,7 @@ public final class ExtFiles {
     private static final String XATTRS = "Extended attributes:";
     private static final Pattern XATTR = Pattern.compile(" +([A-Za-z0-9_.:@-]+) \\([0-9]+\\).*");
 
-    /** As debugfs takes it, with options. */
+    /** The image argument for debugfs, including options. */
     private final String image;
 
     private final int mostFiles;
@@ -69,15 +69,15 @@ public final class ExtFiles {
     }
 
     /**
-     * Writes all files as a tar, the same for the same files, with extended attributes; closes it.
+     * Writes all files as a reproducible tar with extended attributes, and closes the stream.
      *
-     * @param folder takes what is in between, and stays as it is then
-     * @throws BadArchiveException when there is no such file system in it, or a damaged one
+     * @param folder a directory for temporary files, which the caller must clean up
+     * @throws BadArchiveException if the image has no such file system, or a damaged one
      */
     public static void writeTar(Path image, Path folder, OutputStream to) throws IOException {
         MergedTree tree = new ExtFiles(image.toString(), folder, MAX_FILES).read();
         FileNode root = tree.root();
-        // mke2fs gives the root the time at which it was made; without that the same files are the same bytes.
+        // mke2fs sets the root's time to the creation time. Clear it to make the tar reproducible.
         root.owned(root.mode(), root.uid(), root.gid(), 0);
         try (TreeTar tar = new TreeTar(to, true)) {
             tar.write(tree);
@@ -85,18 +85,19 @@ public final class ExtFiles {
     }
 
     /**
-     * What tells whether a file was changed.
+     * A file's fingerprint for detecting changes.
      *
-     * @param mark differs once it was written to, replaced, or given to another; what is in a folder does not count for that
+     * @param mark changes when the file is written, replaced or given another owner; a directory's mark ignores its
+     *     contents
      */
     public record Stamp(long sizeBytes, String mark) {}
 
     /**
-     * The stamps of all files, by their paths; that of a folder ends with a slash. No content is read.
+     * Returns the stamps of all files by path, without reading their content. Directory paths end with a slash.
      *
      * @param image a path without question marks
-     * @param startByte where in it the file system begins
-     * @throws BadArchiveException also when there are more than a node has memory for
+     * @param startByte the file system's offset in the image
+     * @throws BadArchiveException also if there are too many files for a node's memory
      */
     public static SortedMap<String, Stamp> stamps(Path image, long startByte, Path folder) throws IOException {
         ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
@@ -125,7 +126,7 @@ public final class ExtFiles {
             pathCharacters += path.length();
             if (pathCharacters > MOST_PATH_CHARACTERS) {
                 throw new BadArchiveException(
-                        "its paths have more than " + MOST_PATH_CHARACTERS + " characters in all");
+                        "the file system's paths exceed the limit of " + MOST_PATH_CHARACTERS + " characters in total");
             }
             byPath.put(path, stamps.getOrDefault(node, new Stamp(0, "")));
             if (node.isDirectory()) {
@@ -143,18 +144,18 @@ public final class ExtFiles {
         List<Long> level = List.of(ROOT);
         for (int depth = 0; !level.isEmpty(); depth++) {
             if (depth > MAX_DEPTH) {
-                throw new BadArchiveException("there are more than " + MAX_DEPTH + " directories in each other");
+                throw new BadArchiveException("directories are nested more than " + MAX_DEPTH + " levels deep");
             }
             level = list(level);
         }
         if (!sizes.containsKey(ROOT)) {
-            throw new BadArchiveException("there is no ext2, 3 or 4 in it");
+            throw new BadArchiveException("the disk does not contain an ext2, ext3 or ext4 file system");
         }
     }
 
     private MergedTree read() throws IOException {
         readNames();
-        // mke2fs makes it in every file system, and e2fsck is the only one who needs it.
+        // mke2fs creates lost+found in every file system, and only e2fsck needs it.
         FileNode.Child lost = tree.root().children().get("lost+found");
         if (lost != null && lost.node().isDirectory() && lost.node().children().isEmpty()) {
             tree.root().children().remove("lost+found");
@@ -166,14 +167,15 @@ public final class ExtFiles {
         return tree;
     }
 
-    /** Puts what is in some folders into the tree; returns the folders among that. */
+    /** Adds the entries of these directories to the tree, and returns their subdirectories. */
     private List<Long> list(List<Long> folders) throws IOException {
         List<Long> next = new ArrayList<>();
         ask(folders.stream().map(inode -> "ls -p <" + inode + ">").toList(), (inode, line) -> {
             Matcher m = NAME.matcher(line);
             if (!m.matches()) {
                 if (!line.isBlank()) {
-                    throw new BadArchiveException("a name that debugfs cannot tell: " + printable(line));
+                    throw new BadArchiveException(
+                            "cannot parse a directory entry that debugfs listed: " + printable(line));
                 }
                 return;
             }
@@ -193,7 +195,7 @@ public final class ExtFiles {
             throws BadArchiveException {
         Kind kind = kind(Integer.parseInt(m.group(2), 8));
         if (kind == null) {
-            return; // A socket, of which nothing is left when its program ends; a tar has none.
+            return; // A socket, which a tar cannot hold and which is useless without its process.
         }
         FileNode node = nodes.get(inode);
         if (node == null) {
@@ -204,13 +206,13 @@ public final class ExtFiles {
                 folders.add(inode);
             }
         } else if (kind == Kind.DIRECTORY) {
-            throw new BadArchiveException("its file system is damaged: a directory has two names");
+            throw new BadArchiveException("the file system is damaged: a directory has two names");
         }
         if (++names > mostFiles) {
-            throw new BadArchiveException("it has more than " + mostFiles + " files");
+            throw new BadArchiveException("the file system has more than " + mostFiles + " files");
         }
         if (name.isEmpty()) {
-            throw new BadArchiveException("its file system is damaged: a file has an empty name");
+            throw new BadArchiveException("the file system is damaged: a file has an empty name");
         }
         parent.children().put(name, new FileNode.Child(node, 0));
     }
@@ -235,7 +237,7 @@ public final class ExtFiles {
         };
     }
 
-    /** Adds what names do not tell; returns the names of extended attributes. */
+    /** Reads times, device numbers and link targets. Returns the names of the extended attributes. */
     private Map<Long, List<String>> describe() throws IOException {
         Map<Long, List<String>> xattrs = new LinkedHashMap<>();
         askOfEach((inode, line) -> {
@@ -245,7 +247,7 @@ public final class ExtFiles {
             Matcher target = TARGET.matcher(line);
             Matcher xattr = XATTR.matcher(line);
             if (time.matches()) {
-                // The lowest bits of the other half go on where 32 bits end.
+                // The two lowest bits of the extra field extend the seconds beyond 32 bits.
                 long epochs = time.group(2) == null ? 0 : Long.parseLong(time.group(2), 16) & 3;
                 node.owned(
                         node.mode(),
@@ -265,7 +267,7 @@ public final class ExtFiles {
         return xattrs;
     }
 
-    /** Of regular files, and of links that are too long for their inode. */
+    /** Copies the content of regular files, and of symbolic links that are too long for their inode. */
     private void copyContents() throws IOException {
         List<String> requests = new ArrayList<>();
         List<Long> copied = new ArrayList<>();
@@ -290,7 +292,7 @@ public final class ExtFiles {
             FileNode node = nodes.get(inode);
             Path copy = copy(inode);
             if (!Files.exists(copy) || Files.size(copy) != sizes.get(inode)) {
-                throw new BadArchiveException("its file system is damaged: inode " + inode + " cannot be read");
+                throw new BadArchiveException("the file system is damaged: inode " + inode + " cannot be read");
             }
             if (node.kind() == Kind.REGULAR) {
                 node.with(new Copied(copy, sizes.get(inode)));
@@ -304,7 +306,7 @@ public final class ExtFiles {
         return folder.resolve("inode-" + inode);
     }
 
-    /** A file's bytes in a copy of it. */
+    /** File content in a temporary copy. */
     private record Copied(Path file, long sizeBytes) implements Content {
         @Override
         public void copyTo(OutputStream to) throws IOException {
@@ -336,7 +338,7 @@ public final class ExtFiles {
         void line(long inode, String line) throws IOException;
     }
 
-    /** Asks in one run of debugfs; it does not read the bitmaps (-c). */
+    /** Sends all requests in one run of debugfs, which skips the bitmaps (-c). */
     private void ask(List<String> requests, Answer answer) throws IOException {
         if (requests.isEmpty()) {
             return;

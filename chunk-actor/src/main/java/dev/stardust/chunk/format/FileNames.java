@@ -8,8 +8,8 @@ import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Names of files as texts. Linux takes any bytes for a name: what is no UTF-8 becomes lone surrogates, U+DC80 to U+DCFF for the
- * bytes 80 to ff, so that different names stay different and become the same bytes again.
+ * Converts between Linux file names, which are arbitrary bytes, and strings. Bytes 80 to ff that are not valid UTF-8
+ * become the lone surrogates U+DC80 to U+DCFF, so that distinct names stay distinct and convert back exactly.
  */
 final class FileNames {
     private static final char ESCAPE = '\udc00';
@@ -33,7 +33,7 @@ final class FileNames {
         return out.flip().toString();
     }
 
-    /** What a library has read as ISO 8859-1, a character for each byte; it reads pax headers as UTF-8 all the same. */
+    /** Decodes a name that the tar library read as ISO 8859-1. The library still reads pax headers as UTF-8. */
     static String ofLatin1(String text) {
         if (text.chars().allMatch(c -> c < ASCII_END) || text.chars().anyMatch(c -> c > 0xff)) {
             return text;
@@ -41,7 +41,7 @@ final class FileNames {
         return of(text.getBytes(StandardCharsets.ISO_8859_1));
     }
 
-    /** Whether it is no UTF-8. */
+    /** Returns whether the name contains bytes that are not valid UTF-8. */
     static boolean isRaw(String name) {
         return name.chars().anyMatch(FileNames::isEscaped);
     }

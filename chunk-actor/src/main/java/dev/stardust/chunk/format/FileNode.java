@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** A file of a tree, of whatever kind, as an inode is one: several names may lead to it. */
+/** An inode of an in-memory file tree: a file of any type, which several names (hard links) may reference. */
 final class FileNode {
     /** Kinds of files, with the type bits of {@code st_mode}. */
     enum Kind {
@@ -22,7 +22,7 @@ final class FileNode {
             this.letter = letter;
         }
 
-        /** As {@code find -type} has it. */
+        /** Returns the letter that {@code find -type} uses. */
         String letter() {
             return letter;
         }
@@ -33,7 +33,7 @@ final class FileNode {
                     return kind;
                 }
             }
-            throw new BadArchiveException("a file of the unknown kind '" + letter + "'");
+            throw new BadArchiveException("unknown file type '" + letter + "'");
         }
     }
 
@@ -70,13 +70,13 @@ final class FileNode {
     }
 
     /**
-     * A name in a directory.
+     * A directory entry.
      *
-     * @param layer which layer has put it there
+     * @param layer the image layer that added it
      */
     record Child(FileNode node, int layer) {}
 
-    /** Of a directory: what is in it, by name. */
+    /** Returns a directory's entries by name. */
     SortedMap<String, Child> children() {
         return children;
     }
@@ -101,7 +101,7 @@ final class FileNode {
         return modifiedS;
     }
 
-    /** Sets what every file has; modes without the bits of the type. */
+    /** Sets the mode (without the type bits), the owner and the modification time. */
     FileNode owned(int newMode, long newUid, long newGid, long newModifiedS) {
         mode = newMode & 07777;
         uid = newUid;
@@ -142,7 +142,7 @@ final class FileNode {
         return this;
     }
 
-    /** Takes over what another directory is, but for what is in it. */
+    /** Copies another directory's metadata, but not its entries. */
     void becomeLike(FileNode other) {
         owned(other.mode, other.uid, other.gid, other.modifiedS);
         xattrs.clear();

@@ -12,11 +12,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Disk formats of other hypervisors, told by what is in their files and read by {@code qemu-img}. An image may name other files, whose
- * content would then be read as part of it: such images are refused here, before qemu-img sees them.
+ * The disk formats of other hypervisors, which are detected by content and converted with {@code qemu-img}. An image
+ * can reference other files, such as a backing file, and qemu-img would read those from the host. Such images are
+ * rejected before qemu-img sees them.
  */
 enum ForeignDisk {
-    /** QEMU's, {@code docs/interop/qcow2.txt} there. */
+    /** QEMU's format; see {@code docs/interop/qcow2.txt} in its sources. */
     QCOW2("qcow2") {
         @Override
         boolean is(FileChannel file) throws IOException {
@@ -28,7 +29,7 @@ enum ForeignDisk {
             ByteBuffer h = at(file, 0, 104);
             int version = h.getInt(4);
             if (version != 2 && version != 3) {
-                return "is qcow2 of version " + version + "; versions 2 and 3 are known";
+                return "uses qcow2 version " + version + ", but only versions 2 and 3 are supported";
             }
             if (h.getLong(8) != 0 || h.getInt(16) != 0) {
                 return OVER_ANOTHER;
@@ -45,7 +46,7 @@ enum ForeignDisk {
             Qcow2Tables.check(file);
         }
     },
-    /** VMware's, in one file. */
+    /** VMware's single-file format. */
     VMDK("vmdk") {
         @Override
         boolean is(FileChannel file) throws IOException {
@@ -54,11 +55,11 @@ enum ForeignDisk {
 
         @Override
         String wrong(FileChannel file) throws IOException {
-            // Without a capacity of its own it is a description that lies in a file of data.
+            // With a capacity of 0, the file is only a descriptor for data in other files.
             boolean data = begins(file, 0, "KDMV")
                     && at(file, 0, 20).order(ByteOrder.LITTLE_ENDIAN).getLong(12) != 0;
             if (!data) {
-                return begins(file, 0, "COWD") ? "is VMDK of a version that is not known" : ELSEWHERE;
+                return begins(file, 0, "COWD") ? "uses an unsupported VMDK version" : ELSEWHERE;
             }
             long described = at(file, 28, 8).order(ByteOrder.LITTLE_ENDIAN).getLong(0) * SECTOR_BYTES;
             boolean over = text(file, SECTOR_BYTES).contains(PARENT)
@@ -100,7 +101,9 @@ enum ForeignDisk {
             BlockTables.checkVhdx(file);
         }
     },
-    /** Virtual PC's and Hyper-V's older one, whose description is its last sector; its geometry is rounded down. */
+    /**
+     * The older format of Virtual PC and Hyper-V, with a footer in its last sector. Its geometry rounds the size down.
+     */
     VHD("vpc,force_size_calc=current_size") {
         @Override
         boolean is(FileChannel file) throws IOException {
@@ -127,11 +130,13 @@ enum ForeignDisk {
     private static final String PARENT = "parentFileNameHint";
     private static final int DESCRIPTION_BYTES = 20 * 512;
 
-    private static final String OVER_ANOTHER = "is only what changed over another image (a backing file, a snapshot):"
-            + " flatten it first, by qemu-img convert -O qcow2, where that other image is";
+    private static final String OVER_ANOTHER =
+            "holds only the changes to another image (a backing file or snapshot): flatten it first"
+                    + " with 'qemu-img convert -O qcow2' on a host that has both images";
 
     private static final String ELSEWHERE =
-            "keeps its data in another file: convert it first, by qemu-img convert -O qcow2, where that file is";
+            "keeps its data in another file: convert it first with 'qemu-img convert -O qcow2' on a"
+                    + " host that has both files";
 
     private final String driver;
 
@@ -144,7 +149,7 @@ enum ForeignDisk {
     /** Fails if the file refers to data beyond its end, which qemu-img would read as zeros. */
     abstract void requireComplete(ImageFile file) throws IOException;
 
-    /** Why it cannot be read, after the file's name; null if it can. */
+    /** Returns why the image is unsupported, as a phrase that follows the file's name; null if it is supported. */
     String wrong(FileChannel file) throws IOException {
         return null;
     }
@@ -195,11 +200,11 @@ enum ForeignDisk {
                 () -> Room.require(raw.getParent()));
     }
 
-    /** What there is of so many bytes. */
+    /** Reads up to {@code length} bytes. */
     static ByteBuffer at(FileChannel file, long position, int length) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(length);
         while (bytes.hasRemaining() && position >= 0 && file.read(bytes, position + bytes.position()) > 0) {
-            // One read may give a part.
+            // A read may return fewer bytes.
         }
         return bytes.flip();
     }

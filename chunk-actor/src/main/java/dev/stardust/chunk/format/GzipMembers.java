@@ -80,7 +80,7 @@ final class GzipMembers extends BulkInputStream {
         int nonZero = 0;
         for (int next = source.read(); next >= 0; next = source.read()) {
             if (next != 0 && ++nonZero > MAX_TRAILER_BYTES) {
-                throw new IOException("data that is not gzip follows a member");
+                throw new IOException("the gzip data is followed by data in another format");
             }
         }
         return null;

@@ -6,8 +6,8 @@ import java.io.IOException;
 import java.io.InputStream;
 
 /**
- * Keeps what is read of a tar while headers are read: the library gives values of pax headers as text only, and those of
- * extended attributes are any bytes.
+ * Records the raw bytes of tar headers while the tar library reads them. The library returns pax values only as text,
+ * but extended attributes can hold arbitrary bytes.
  */
 final class HeaderTap extends BulkInputStream {
     private static final int BLOCK_BYTES = 512;
@@ -23,7 +23,7 @@ final class HeaderTap extends BulkInputStream {
     /** Bytes that were read of the tar. */
     private long position;
 
-    /** Where what is kept begins: at a header. */
+    /** The offset of the first recorded byte, which is the start of a header. */
     private long keptFrom;
 
     private boolean keeping;
@@ -32,7 +32,7 @@ final class HeaderTap extends BulkInputStream {
         this.in = in;
     }
 
-    /** Forgets, and keeps what is read from now on, without what is left of the block that is being read. */
+    /** Discards the recorded bytes and starts recording at the next block boundary. */
     void begin() {
         kept.reset();
         keptFrom = (position + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
@@ -40,9 +40,9 @@ final class HeaderTap extends BulkInputStream {
     }
 
     /**
-     * Keeps no more.
+     * Stops recording.
      *
-     * @return the records of the pax headers of one file among what it kept, see {@link PaxRecords}
+     * @return the records of the per-file pax headers that were read; see {@link PaxRecords}
      */
     byte[] paxRecords() {
         keeping = false;
@@ -62,7 +62,7 @@ final class HeaderTap extends BulkInputStream {
         return records.toByteArray();
     }
 
-    /** The octal size in a header, -1 if it is none, or none that stands before a header. */
+    /** Returns the octal size in a header, or -1 if it is invalid or too large for an extension header. */
     private static int size(byte[] all, int header) {
         int size = 0;
         for (int i = header + SIZE_AT; i < header + SIZE_AT + SIZE_DIGITS && all[i] != 0 && all[i] != ' '; i++) {
@@ -89,7 +89,7 @@ final class HeaderTap extends BulkInputStream {
 
     @Override
     public long skip(long count) throws IOException {
-        // By reading: what is skipped is not kept either way, but has to be counted.
+        // Skip by reading, so that the position stays correct.
         return Math.max(0, read(new byte[(int) Math.min(Math.max(0, count), BLOCK_BYTES)]));
     }
 
@@ -105,7 +105,7 @@ final class HeaderTap extends BulkInputStream {
 
     private void keep(byte[] bytes, int offset, int length) throws IOException {
         if (kept.size() + length > MAX_BYTES) {
-            throw new BadArchiveException("the headers of one file have more than " + MAX_BYTES + " bytes");
+            throw new BadArchiveException("the tar headers of one file exceed the limit of " + MAX_BYTES + " bytes");
         }
         kept.write(bytes, offset, length);
     }

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Finds the image for our platform in an index of images (image-spec 1.1, {@code image-index.md}). What an image's own
- * configuration says of its platform goes before what the index says.
+ * Selects the linux/amd64 image from a multi-platform image index (image-spec 1.1, {@code image-index.md}). The
+ * platform in an image's own configuration overrides the one in the index.
  */
 public final class ImageChoice {
     private static final String OS = "linux";
@@ -20,7 +20,7 @@ public final class ImageChoice {
     private static final int OTHERS = 100;
     private static final int MAX_DEPTH = 4;
 
-    /** An index is somebody else's list of what we are to read. */
+    /** Limits the reads that an untrusted index can cause. */
     private static final int MAX_READ = 200;
 
     private final String name;
@@ -28,39 +28,39 @@ public final class ImageChoice {
     private final Set<String> platforms = new LinkedHashSet<>();
     private int read;
 
-    /** The digest of one that could have been ours, or null. */
+    /** The digest of a missing image that might have matched, or null. */
     private String missing;
 
     /**
-     * A choice that is not made yet.
+     * Creates a selector.
      *
-     * @param name for errors
+     * @param name the image's name, for errors
      */
     public ImageChoice(String name, Source source) {
         this.name = name;
         this.source = source;
     }
 
-    /** Has what descriptors lead to. */
+    /** Reads the blobs that descriptors reference. */
     @FunctionalInterface
     public interface Source {
-        /** The JSON of a descriptor, whose digest it has; null if it is not there. */
+        /** Returns the referenced JSON, verified against its digest, or null if it is missing. */
         JsonNode read(JsonNode descriptor) throws IOException;
     }
 
-    /** An image; its configuration is missing if it has none. */
+    /** The selected image. Its configuration is a missing node if it has none. */
     public record Chosen(JsonNode manifest, JsonNode config) {}
 
     /**
-     * Chooses.
+     * Selects the image.
      *
-     * @param root an index, or the manifest of one image
-     * @throws BadArchiveException when there is no image for us
+     * @param root an index, or the manifest of a single image
+     * @throws BadArchiveException if there is no image for linux/amd64
      */
     public Chosen of(JsonNode root) throws IOException {
         Chosen chosen = root.has("manifests") ? inIndex(root, 0) : ifOurs(root, MissingNode.getInstance());
         if (chosen == null && missing != null) {
-            throw new BadArchiveException(name + " is not whole: " + missing + " is missing in it");
+            throw new BadArchiveException(name + " is incomplete: " + missing + " is missing");
         }
         if (chosen == null) {
             throw new BadArchiveException(name + " has no image for " + OS + "/" + ARCHITECTURE
@@ -71,7 +71,7 @@ public final class ImageChoice {
 
     private Chosen inIndex(JsonNode index, int depth) throws IOException {
         if (depth > MAX_DEPTH) {
-            throw new BadArchiveException(name + " has indexes in indexes in indexes");
+            throw new BadArchiveException(name + " has image indexes nested more than " + MAX_DEPTH + " levels deep");
         }
         List<JsonNode> entries = new ArrayList<>();
         index.path("manifests").forEach(entries::add);
@@ -101,7 +101,7 @@ public final class ImageChoice {
         return source.read(descriptor);
     }
 
-    /** What builders say about an image lies beside it: where it came from, who signed it. */
+    /** Builders list attestations, such as provenance and signatures, next to the images. */
     private static boolean isNoImage(JsonNode entry) {
         return entry.path("annotations").has("vnd.docker.reference.type")
                 || entry.path("platform").path("os").asText().equals(UNKNOWN)
@@ -109,8 +109,8 @@ public final class ImageChoice {
     }
 
     /**
-     * What is most likely ours first: of that, what any processor can run, v1, before v2 and so on. Images that are said to be
-     * for others are looked into when nothing else is left.
+     * Sorts likely matches first, and among them variant v1, which every CPU runs, before v2 and later. Entries for
+     * other platforms are checked last.
      */
     private static int order(JsonNode entry) {
         JsonNode platform = entry.path("platform");
@@ -132,7 +132,7 @@ public final class ImageChoice {
         }
         JsonNode config = descriptor.has("digest") ? read(descriptor) : descriptor;
         if (config == null) {
-            throw new BadArchiveException(name + " is not whole: the configuration "
+            throw new BadArchiveException(name + " is incomplete: the configuration "
                     + descriptor.path("digest").asText() + " is missing");
         }
         return isOurs(config, platform) ? new Chosen(manifest, config) : null;
@@ -144,7 +144,7 @@ public final class ImageChoice {
         return words.equals(OS + "/" + ARCHITECTURE);
     }
 
-    /** Where neither says anything, it is ours: there is nothing else to go by. */
+    /** Returns OS/ARCHITECTURE, assuming linux and amd64 where neither source has a value. */
     private static String words(JsonNode first, JsonNode second) {
         return word("os", OS, first, second) + "/" + word("architecture", ARCHITECTURE, first, second);
     }

@@ -12,8 +12,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A tree of files in memory, to which layers are applied one over the other. Every path is looked up within the tree: a
- * symbolic link on the way leads within it too, and nothing leads out of it.
+ * An in-memory file tree to which container image layers are applied in order. Paths and symbolic links are resolved
+ * inside the tree, so an archive cannot escape from it.
  */
 final class MergedTree {
     private static final String WHITEOUT = ".wh.";
@@ -21,7 +21,7 @@ final class MergedTree {
     private static final int MAX_LINKS = 40;
     private static final int MAX_PATH = 4096;
 
-    /** Directories in directories: a path over links may be deeper than any path in an archive. */
+    /** The nesting limit. Through symbolic links, a path can be deeper than any path in the archive. */
     private static final int MAX_DEPTH = 1024;
 
     private static final int MAX_NAME = 255;
@@ -34,18 +34,18 @@ final class MergedTree {
         return root;
     }
 
-    /** Directories and names of files. */
+    /** Returns the number of entries added so far. */
     long files() {
         return files;
     }
 
-    /** Takes the files of a tree. */
+    /** Receives the files of a tree. */
     @FunctionalInterface
     interface Visitor {
         void visit(String path, FileNode node) throws IOException;
     }
 
-    /** Visits each name, a directory before what is in it, names in order; the root's path is empty. */
+    /** Visits all paths in sorted order, each directory before its entries. The root's path is empty. */
     void walk(Visitor visitor) throws IOException {
         walk("", root, visitor);
     }
@@ -70,27 +70,29 @@ final class MergedTree {
         }
     }
 
-    /** What is put from now on belongs to a further layer. */
+    /** Starts the next layer. */
     void nextLayer() {
         layer++;
     }
 
     /**
-     * The parts of a path.
+     * Splits a path into its components.
      *
-     * @throws BadArchiveException when it is none of an archive
+     * @throws BadArchiveException if the path is not allowed in an archive
      */
     static List<String> parts(String path) throws BadArchiveException {
         if (path.length() > MAX_PATH || path.indexOf('\0') >= 0) {
-            throw new BadArchiveException("a path of " + path.length() + " characters, or with a zero in it");
+            throw new BadArchiveException(
+                    "a path of " + path.length() + " characters is too long or contains a NUL character");
         }
         List<String> parts = new ArrayList<>();
         for (String part : path.split("/", -1)) {
             if (part.equals("..")) {
-                throw new BadArchiveException("the path '" + path + "' leads out of the archive");
+                throw new BadArchiveException("the path '" + path + "' points outside the archive");
             }
             if (part.length() > MAX_NAME) {
-                throw new BadArchiveException("the path '" + path + "' has a name of " + part.length() + " characters");
+                throw new BadArchiveException("the path '" + path + "' has a name of " + part.length()
+                        + " characters, but the limit is " + MAX_NAME);
             }
             if (!part.isEmpty() && !part.equals(".")) {
                 parts.add(part);
@@ -99,17 +101,19 @@ final class MergedTree {
         return parts;
     }
 
-    /** A path as a listing has it: its parts with a slash between them. */
+    /** Normalizes a path: no leading, trailing or repeated slashes and no "." components. */
     static String normal(String path) throws BadArchiveException {
         return String.join("/", parts(path));
     }
 
-    /** Puts a file at a path, in place of what is there; directories on the way are made. Whiteouts remove. */
+    /**
+     * Adds or replaces a file, creating missing parent directories. A whiteout removes files of lower layers instead.
+     */
     void put(String path, FileNode node) throws BadArchiveException {
         List<String> parts = parts(path);
         if (parts.isEmpty()) {
             if (!node.isDirectory()) {
-                throw new BadArchiveException("the root is no directory");
+                throw new BadArchiveException("the archive's root is not a directory");
             }
             root.becomeLike(node);
             return;
@@ -139,18 +143,19 @@ final class MergedTree {
         parent.children().put(name, new FileNode.Child(merged ? there.node() : node, layer));
     }
 
-    /** Puts one more name for a file that is there. */
+    /** Adds a hard link to an existing file. */
     void link(String path, String target) throws BadArchiveException {
         List<String> parts = parts(target);
         FileNode.Child linked = parts.isEmpty()
                 ? null
                 : directory(parts.subList(0, parts.size() - 1)).children().get(parts.get(parts.size() - 1));
         if (linked == null || linked.node().isDirectory()) {
-            throw new BadArchiveException("'" + path + "' is a link to '" + target + "', which is no file before it");
+            throw new BadArchiveException(
+                    "'" + path + "' is a hard link to '" + target + "', which is not an earlier file in the archive");
         }
         List<String> own = parts(path);
         if (own.isEmpty()) {
-            throw new BadArchiveException("the root is no directory");
+            throw new BadArchiveException("the archive's root is not a directory");
         }
         FileNode parent = directory(own.subList(0, own.size() - 1));
         parent.children().put(own.get(own.size() - 1), new FileNode.Child(linked.node(), layer));
@@ -166,7 +171,7 @@ final class MergedTree {
                 .forEach(this::removeLower);
     }
 
-    /** The directory at a path, symbolic links followed within the tree; made as far as it is not there. */
+    /** Returns the directory at a path, following symbolic links inside the tree and creating missing directories. */
     private FileNode directory(List<String> path) throws BadArchiveException {
         Deque<String> ahead = new ArrayDeque<>(path);
         Deque<FileNode> way = new ArrayDeque<>(List.of(root));
@@ -186,7 +191,8 @@ final class MergedTree {
             FileNode next = child == null ? null : child.node();
             if (next != null && next.kind() == Kind.SYMLINK) {
                 if (++links > MAX_LINKS) {
-                    throw new BadArchiveException("the path " + path + " goes over more than " + MAX_LINKS + " links");
+                    throw new BadArchiveException(
+                            "the path " + path + " passes through more than " + MAX_LINKS + " symbolic links");
                 }
                 if (next.target().startsWith("/")) {
                     way.clear();
@@ -203,7 +209,7 @@ final class MergedTree {
                 put(way.peek(), part, next);
             }
             if (way.size() == MAX_DEPTH) {
-                throw new BadArchiveException("there are more than " + MAX_DEPTH + " directories in each other");
+                throw new BadArchiveException("directories are nested more than " + MAX_DEPTH + " levels deep");
             }
             way.push(next);
         }

@@ -6,7 +6,10 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Records of a pax header: {@code LENGTH KEY=VALUE\n}. Extended attributes are {@code SCHILY.xattr.NAME}, the value any bytes. */
+/**
+ * Parses and encodes the records of a tar pax header: {@code LENGTH KEY=VALUE\n}. Extended attributes use the key
+ * {@code SCHILY.xattr.NAME}, and their values are arbitrary bytes.
+ */
 final class PaxRecords {
     private static final String PREFIX = "SCHILY.xattr.";
     private static final int MAX_VALUE_BYTES = 65_536;
@@ -14,14 +17,14 @@ final class PaxRecords {
 
     private PaxRecords() {}
 
-    /** The values of some records by their keys, the last of each key. */
+    /** Returns the values by key. The last record of a key wins. */
     static Map<String, byte[]> read(byte[] records) throws BadArchiveException {
         Map<String, byte[]> values = new LinkedHashMap<>();
         for (int at = 0; at < records.length; ) {
             int space = indexOf(records, (byte) ' ', at, records.length);
             int length = space < 0 ? -1 : number(records, at, space);
             if (length <= space - at + 1 || length > records.length - at) {
-                throw new BadArchiveException("a damaged pax header");
+                throw new BadArchiveException("a pax header is damaged");
             }
             int end = at + length - 1;
             int equals = indexOf(records, (byte) '=', space + 1, end);
@@ -34,13 +37,14 @@ final class PaxRecords {
         return values;
     }
 
-    /** Adds the extended attributes among what was read. */
+    /** Copies the extended attributes from parsed records into {@code xattrs}. */
     static void addXattrs(Map<String, byte[]> xattrs, Map<String, byte[]> values) throws BadArchiveException {
         for (Map.Entry<String, byte[]> value : values.entrySet()) {
             if (value.getKey().startsWith(PREFIX)) {
                 String name = value.getKey().substring(PREFIX.length());
                 if (name.isEmpty() || name.length() > MAX_NAME_BYTES || value.getValue().length > MAX_VALUE_BYTES) {
-                    throw new BadArchiveException("an extended attribute '" + name + "' that no file system takes");
+                    throw new BadArchiveException("the extended attribute '" + name
+                            + "' has an empty or overlong name, or an overlong value");
                 }
                 xattrs.put(name, value.getValue());
             }
@@ -52,7 +56,7 @@ final class PaxRecords {
         return record(PREFIX + name, value);
     }
 
-    /** The record of what a header has no room for. */
+    /** Encodes a field that does not fit in a plain tar header. */
     static byte[] of(String key, Object value) {
         return record(key, FileNames.bytes(value.toString()));
     }

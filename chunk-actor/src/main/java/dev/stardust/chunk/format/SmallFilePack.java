@@ -9,7 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Many small files in one chunk of at most 64 KiB, each still found by its number or its hash; {@code docs/internals/formats-chunk.md}.
+ * Packs many small files into one chunk of at most 64 KiB. Each file can still be found by its index or its hash; see
+ * {@code docs/internals/formats-chunk.md}.
  *
  * <pre>
  *  header, 64 bytes                            entry, 40 bytes
@@ -39,7 +40,7 @@ final class SmallFilePack {
         this.count = count;
     }
 
-    /** A pack that is being filled. */
+    /** Collects files for one pack. */
     static final class Builder {
         private record File(ChunkId hash, byte[] content) {}
 
@@ -66,7 +67,7 @@ final class SmallFilePack {
             return files.size() - 1;
         }
 
-        /** Writes the pack to the beginning of {@code into} and forgets its files; gives how many bytes. */
+        /** Writes the pack to the start of {@code into}, resets the builder, and returns the pack's size. */
         int writeTo(NativeBuffer into) {
             int total = bytes();
             ByteBuffer out = into.buffer();
@@ -90,28 +91,30 @@ final class SmallFilePack {
     }
 
     /**
-     * Reads a pack.
+     * Parses a pack.
      *
-     * @param bytes all of it, from 0 to the limit, little-endian
-     * @throws CorruptChunkException when it is none, contradicts itself, or is of a newer version
+     * @param bytes the whole pack, from 0 to the limit
+     * @throws CorruptChunkException if it is not a pack, is inconsistent, or has a newer version
      */
     static SmallFilePack parse(ByteBuffer bytes) throws CorruptChunkException {
         ByteBuffer b = bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         if (b.limit() < HEADER_BYTES || b.getLong(0) != MAGIC) {
-            throw new CorruptChunkException("a chunk of " + b.limit() + " bytes is no pack of small files");
+            throw new CorruptChunkException("a chunk of " + b.limit() + " bytes is not a pack of small files");
         }
         if (b.getInt(8) != VERSION) {
-            throw new CorruptChunkException(
-                    "a pack of small files has version " + b.getInt(8) + ", this program knows " + VERSION);
+            throw new CorruptChunkException("a pack of small files has version " + b.getInt(8)
+                    + ", but this release supports only version " + VERSION);
         }
         int count = b.getInt(12);
         if (count < 1 || count > (b.limit() - HEADER_BYTES) / ENTRY_BYTES) {
-            throw new CorruptChunkException("a pack of " + b.limit() + " bytes has " + count + " files");
+            throw new CorruptChunkException(
+                    "a pack of small files is corrupt: " + b.limit() + " bytes cannot hold " + count + " files");
         }
         SmallFilePack pack = new SmallFilePack(b, count);
         for (int i = 0; i < count; i++) {
             if (pack.offset(i) < HEADER_BYTES + count * ENTRY_BYTES || pack.offset(i) > b.limit() - pack.length(i)) {
-                throw new CorruptChunkException("file " + i + " of a pack lies outside of it");
+                throw new CorruptChunkException(
+                        "a pack of small files is corrupt: file " + i + " lies outside the pack");
             }
         }
         return pack;
@@ -142,7 +145,8 @@ final class SmallFilePack {
 
     private int entry(int i) {
         if (i < 0 || i >= count) {
-            throw new IndexOutOfBoundsException("file " + i + " of a pack of " + count);
+            throw new IndexOutOfBoundsException(
+                    "file index " + i + " is out of range for a pack of " + count + " files");
         }
         return HEADER_BYTES + i * ENTRY_BYTES;
     }

@@ -11,8 +11,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * The bytes of all files of a tree, one after the other, in a file that goes when this is closed. Appended and copied by one
- * thread at a time.
+ * A temporary file that holds the contents of all files of an unpacked archive, one after another. Closing it deletes
+ * the file. Only one thread at a time may append or copy.
  */
 final class Spool implements AutoCloseable {
     private static final int PIECE_BYTES = 1 << 20;
@@ -21,15 +21,15 @@ final class Spool implements AutoCloseable {
     private final FileChannel file;
     private final long limitBytes;
 
-    /** One for all: most files are small, and there may be a million. */
+    /** One shared buffer, because there may be a million mostly small files. */
     private final ByteBuffer piece = ByteBuffer.allocate(PIECE_BYTES);
 
     private long end;
 
     /**
-     * An empty one.
+     * Creates an empty spool.
      *
-     * @param limitBytes how much it takes at most
+     * @param limitBytes the size limit
      */
     Spool(Path folder, long limitBytes) throws IOException {
         path = Files.createTempFile(Files.createDirectories(folder), "spool-", "");
@@ -37,12 +37,12 @@ final class Spool implements AutoCloseable {
         this.limitBytes = limitBytes;
     }
 
-    /** Appends all that comes. */
+    /** Appends the rest of a stream. */
     Range append(InputStream from) throws IOException {
         long begin = end;
         for (int n = from.read(piece.array()); n >= 0; n = from.read(piece.array())) {
             if (end + n > limitBytes) {
-                throw new BadArchiveException("it unpacks to more than " + limitBytes + " bytes");
+                throw new BadArchiveException("the archive unpacks to more than the limit of " + limitBytes + " bytes");
             }
             piece.clear().limit(n);
             while (piece.hasRemaining()) {
@@ -83,7 +83,7 @@ final class Spool implements AutoCloseable {
             piece.clear().limit((int) Math.min(PIECE_BYTES, length - done));
             int n = file.read(piece, at + done);
             if (n < 0) {
-                throw new IOException(path + " ended early");
+                throw new IOException("unexpected end of the temporary file " + path);
             }
             to.write(piece.array(), 0, n);
             done += n;
@@ -94,7 +94,7 @@ final class Spool implements AutoCloseable {
         return new BulkInputStream() {
             private long done;
 
-            /** Some gzip readers take a member for the last one when nothing is said to follow. */
+            /** Some gzip readers stop after a member unless more bytes are reported as available. */
             @Override
             public int available() {
                 return (int) Math.min(Integer.MAX_VALUE, length - done);

@@ -9,7 +9,9 @@ import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
-/** Applies a tar to a {@link MergedTree}: ustar, GNU or pax, with extended attributes. */
+/**
+ * Applies one tar archive (ustar, GNU or pax, with extended attributes) as a layer to an in-memory {@link MergedTree}.
+ */
 final class TarLayer {
     private static final long MAX_FILES = 20_000_000;
 
@@ -22,10 +24,10 @@ final class TarLayer {
     }
 
     /**
-     * Reads a tar to its end.
+     * Reads a whole tar.
      *
-     * @param name for errors
-     * @throws BadArchiveException when it is no tar, damaged, or leads out of its tree
+     * @param name the archive's name, for errors
+     * @throws BadArchiveException if it is not a tar, is damaged, or has paths outside its root
      */
     void apply(String name, InputStream tar) throws IOException {
         apply(name, tar, false);
@@ -45,7 +47,7 @@ final class TarLayer {
             for (TarArchiveEntry e = in.getNextEntry(); e != null; e = in.getNextEntry()) {
                 at = "'" + FileNames.ofLatin1(e.getName()) + "', before byte " + in.getBytesRead();
                 if (tree.files() > MAX_FILES) {
-                    throw new BadArchiveException("it has more than " + MAX_FILES + " files");
+                    throw new BadArchiveException("the archive has more than " + MAX_FILES + " files");
                 }
                 apply(e, in, tap.paxRecords());
                 in.transferTo(OutputStream.nullOutputStream());
@@ -79,11 +81,11 @@ final class TarLayer {
         } else if (e.isFile() || e.isSparse()) {
             tree.put(path, describe(new FileNode(Kind.REGULAR), e, pax).with(spool.append(in)));
         } else if (!e.isGlobalPaxHeader()) {
-            throw new BadArchiveException("a file of the unknown kind " + e.getLinkFlag());
+            throw new BadArchiveException("unknown tar entry type " + e.getLinkFlag());
         }
     }
 
-    /** The bytes of a pax header, of which the library makes UTF-8 whatever they are, go before what it has read. */
+    /** Prefers the raw pax value, because the library decodes it as UTF-8 even if it is not. */
     private static String name(String read, byte[] pax) {
         return pax == null || pax.length == 0 ? FileNames.ofLatin1(read) : FileNames.of(pax);
     }

@@ -12,13 +12,13 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * An ext4 of a tree, by tar, mke2fs and debugfs. Who is not root needs fakeroot, so that owners and devices are as in the
- * tree.
+ * Creates an ext4 disk image from an in-memory file tree, using tar, mke2fs and debugfs. Without root it runs under
+ * fakeroot, to preserve owners and device files.
  */
 final class TreeDisk {
-    private static final String PURPOSE = "to make a disk of an archive";
+    private static final String PURPOSE = "to create a disk from an archive";
 
-    /** Arguments: an empty folder, then the command that makes an image of it. */
+    /** Arguments: an empty directory, then the command that creates an image from it. */
     private static final String SCRIPT =
             "tar --extract --file=- --numeric-owner --same-permissions --same-owner --directory=\"$1\" && shift && \"$@\"";
 
@@ -26,23 +26,19 @@ final class TreeDisk {
     private final Path folder;
     private final Ext4.Shape shape;
 
-    /**
-     * A disk that is not made yet.
-     *
-     * @param folder takes what is in between
-     */
+    /** @param folder a directory for temporary files */
     TreeDisk(MergedTree tree, Path folder, Ext4.Shape shape) {
         this.tree = tree;
         this.folder = folder;
         this.shape = shape;
     }
 
-    /** Fills an image, a file that is there and empty. */
+    /** Writes the file system into an existing empty file. */
     void make(Path image) throws IOException {
         Ext4.Size size = new Ext4.Size();
         tree.walkOnce((path, node) ->
                 size.add(node.content().sizeBytes(), node.xattrs().isEmpty() ? 0 : 1));
-        // The inner folder gets the root's mode, so the outer one keeps others out.
+        // The inner directory gets the mode of the tree's root, so the outer one keeps other users out.
         Path guarded = Files.createTempDirectory(folder, "tree-");
         try {
             Path staging = Files.createDirectory(guarded.resolve("root"));
@@ -63,7 +59,10 @@ final class TreeDisk {
         }
     }
 
-    /** By debugfs, which takes any attribute from anybody. It always succeeds, but says what it could not do. */
+    /**
+     * Uses debugfs, which lets any user set any attribute. It always exits with 0, so failures are read from its
+     * output.
+     */
     private void setXattrs(Path image, Path values) throws IOException {
         StringBuilder script = new StringBuilder();
         tree.walkOnce((path, node) -> addXattrs(node, "/" + path, values, script));
@@ -84,8 +83,8 @@ final class TreeDisk {
     private static void addXattrs(FileNode node, String path, Path values, StringBuilder script) throws IOException {
         for (Map.Entry<String, byte[]> xattr : node.xattrs().entrySet()) {
             if ((path + xattr.getKey()).matches("(?s).*[\"\\p{Cntrl}].*")) {
-                throw new BadArchiveException(
-                        "an extended attribute at '" + path + "', whose name debugfs cannot take");
+                throw new BadArchiveException("cannot set an extended attribute of '" + path
+                        + "': debugfs does not accept quotes or control characters in names");
             }
             Path value = Files.createTempFile(values, "v", "");
             Files.write(value, xattr.getValue());

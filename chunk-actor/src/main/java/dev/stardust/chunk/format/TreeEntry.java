@@ -5,15 +5,15 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Map;
 
 /**
- * A name in a stored tree, as its listing has it.
+ * One entry in the listing of a file tree that is stored in the chunk store.
  *
- * @param path within the tree; empty for its root
- * @param kind what it is: {@code d}, {@code f}, {@code l}, {@code c}, {@code b} or {@code p} as {@code find -type} has them, or
- *     {@code h} for one more name of a file
- * @param target of a symbolic link, or the first name of that file
- * @param modifiedS seconds since 1970
- * @param at where in the stored bytes its own begin, or the pack that has them
- * @param number its number in the pack, null for none
+ * @param path the path within the tree; empty for the root
+ * @param kind the file type: {@code d}, {@code f}, {@code l}, {@code c}, {@code b} or {@code p} as in {@code find
+ *     -type}, or {@code h} for a hard link
+ * @param target the target of a symbolic link or hard link
+ * @param modifiedS the modification time in seconds since 1970
+ * @param at the offset of the file's content, or of the pack that holds it
+ * @param number the file's index in the pack; null if it is not packed
  */
 @JsonInclude(JsonInclude.Include.NON_DEFAULT)
 public record TreeEntry(
@@ -43,7 +43,7 @@ public record TreeEntry(
         return number != null;
     }
 
-    /** Whether it has bytes of its own, or of a file that it is one more name of. */
+    /** Returns whether this is a regular file or a hard link. */
     @JsonIgnore
     public boolean isFile() {
         return kind.equals("f") || kind.equals(LINK);

@@ -27,7 +27,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** A tree of files in a store: what tars hold, file by file. */
+/**
+ * A file tree that is stored in the chunk store file by file, instead of as a disk. It preserves the same metadata as a
+ * tar, and single files can be read from it.
+ */
 public final class TreeImage {
     private static final ObjectReader JSON = new ObjectMapper().readerFor(TreeEntry.class);
     private static final int WINDOW_BYTES = 1 << 18;
@@ -43,9 +46,9 @@ public final class TreeImage {
     }
 
     /**
-     * Stores the files of a folder, a tar, an OCI image layout or a docker archive; durable when this returns.
+     * Durably stores the files of a directory, a tar, an OCI image layout or a docker archive.
      *
-     * @param folder takes what is in between
+     * @param folder a directory for temporary files
      */
     public static ImportResult store(Path source, Path folder, ChunkSink sink, int threads) throws IOException {
         Files.createDirectories(folder);
@@ -67,10 +70,10 @@ public final class TreeImage {
         }
     }
 
-    /** By tar, which knows all that files have. */
+    /** Reads a directory with tar, which captures all file metadata. */
     private static MergedTree ofFolder(Path source, Spool spool) throws IOException {
         if (!Files.isDirectory(source)) {
-            throw new BadArchiveException(source + " is no folder, tar or image of a container");
+            throw new BadArchiveException(source + " is not a directory, a tar archive or a container image");
         }
         MergedTree tree = new MergedTree();
         Tool.read(
@@ -92,10 +95,10 @@ public final class TreeImage {
     }
 
     /**
-     * Opens a tree.
+     * Opens a stored tree.
      *
-     * @param chunks has its bytes, for as long as it is used
-     * @return empty if the image is a disk and no tree
+     * @param chunks must stay open while the tree is used
+     * @return empty if the image is a disk
      */
     public static Optional<TreeImage> open(Manifest manifest, ChunkReader chunks) throws IOException {
         long at = manifest.sizeBytes() - Trailer.BYTES;
@@ -109,19 +112,19 @@ public final class TreeImage {
         return trailer == null ? Optional.empty() : Optional.of(new TreeImage(manifest, bytes, trailer));
     }
 
-    /** How many names it has. */
+    /** Returns the number of entries. */
     public long names() {
         return trailer.names();
     }
 
-    /** Takes names. */
+    /** Receives entries. */
     @FunctionalInterface
     public interface Visitor {
-        /** Returns whether to go on. */
+        /** Returns whether to continue. */
         boolean visit(TreeEntry entry) throws IOException;
     }
 
-    /** Visits the names in order, a directory before what is in it. */
+    /** Visits the entries in order, each directory before its contents. */
     public void forEach(Visitor visitor) throws IOException {
         try (BufferedReader listing = new BufferedReader(
                 new InputStreamReader(new Part(trailer.listingAt(), trailer.listingBytes()), StandardCharsets.UTF_8),
@@ -133,11 +136,11 @@ public final class TreeImage {
         }
     }
 
-    /** A line of a listing, whoever wrote it: no path leads out. */
+    /** Parses an untrusted line of a listing, and rejects paths outside the tree. */
     static TreeEntry entry(byte[] line) throws IOException {
         TreeEntry entry = JSON.readValue(line);
         if (entry == null || entry.kind() == null) {
-            throw new BadArchiveException("a line of the tree's listing has no kind");
+            throw new BadArchiveException("the file tree is damaged: an entry of its listing has no file type");
         }
         MergedTree.parts(entry.path());
         if (entry.kind().equals(TreeEntry.LINK)) {
@@ -147,9 +150,9 @@ public final class TreeImage {
     }
 
     /**
-     * What has that name; of further names of a file, the first.
+     * Returns the entry at a path, resolving a hard link to its target.
      *
-     * @throws NoSuchFileException when nothing has
+     * @throws NoSuchFileException if there is no such entry
      */
     public TreeEntry find(String path) throws IOException {
         TreeEntry entry = named(path);
@@ -158,8 +161,8 @@ public final class TreeImage {
         }
         TreeEntry first = named(entry.target());
         if (first.kind().equals(TreeEntry.LINK)) {
-            throw new BadArchiveException(
-                    "/" + entry.path() + " is one more name of /" + first.path() + ", which is no first name");
+            throw new BadArchiveException("the file tree is damaged: /" + entry.path() + " is a hard link to /"
+                    + first.path() + ", which is itself a hard link");
         }
         return first;
     }
@@ -191,7 +194,7 @@ public final class TreeImage {
     private SmallFilePack pack(long at) throws IOException {
         int extent = manifest.firstEndingAfter(at);
         if (extent == manifest.count() || manifest.offset(extent) != at) {
-            throw new BadArchiveException("no pack begins at byte " + at + " of the tree");
+            throw new BadArchiveException("the file tree is damaged: no pack of small files starts at byte " + at);
         }
         NativeBuffer whole = new NativeBuffer(manifest.length(extent));
         bytes.read(at, whole.address(), manifest.length(extent));
@@ -218,7 +221,7 @@ public final class TreeImage {
         return found[0];
     }
 
-    /** Writes all as a tar, with extended attributes; closes it. */
+    /** Writes the tree as a tar with extended attributes, and closes the stream. */
     public void exportTar(OutputStream to) throws IOException {
         try (TreeTar tar = new TreeTar(to, true)) {
             forEach(entry -> {
@@ -254,7 +257,7 @@ public final class TreeImage {
         return node;
     }
 
-    /** Bytes of the tree, in order. */
+    /** Streams a byte range of the stored tree. */
     private final class Part extends BulkInputStream {
         private final NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
         private final long end;
@@ -262,7 +265,8 @@ public final class TreeImage {
 
         Part(long at, long length) throws BadArchiveException {
             if (at < 0 || length < 0 || at > manifest.sizeBytes() - length) {
-                throw new BadArchiveException(length + " bytes at " + at + " lie outside of the tree");
+                throw new BadArchiveException(
+                        "the file tree is damaged: " + length + " bytes at offset " + at + " lie outside the image");
             }
             this.at = at;
             end = at + length;

@@ -12,19 +12,18 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 
-/** Writes a tar, file by file, or of a whole tree: each directory before what is in it, no path through a link. */
+/**
+ * Writes a tar archive, either file by file or from a whole tree. A directory precedes its contents, and no path passes
+ * through a symbolic link.
+ */
 final class TreeTar implements AutoCloseable {
-    /** An entry that is given none has the present time, to the nanosecond, in a pax header of its own. */
+    /** Without an explicit time, the library writes the current time in an extra pax header. */
     private static final FileTime NO_TIME = FileTime.from(0, TimeUnit.SECONDS);
 
     private final TarArchiveOutputStream out;
     private final boolean xattrs;
 
-    /**
-     * A tar to be written.
-     *
-     * @param xattrs whether with extended attributes
-     */
+    /** @param xattrs whether to include extended attributes */
     TreeTar(OutputStream to, boolean xattrs) {
         this.xattrs = xattrs;
         out = new TarArchiveOutputStream(to, StandardCharsets.UTF_8.name());
@@ -46,7 +45,7 @@ final class TreeTar implements AutoCloseable {
         });
     }
 
-    /** Writes one more name of a file that was written. */
+    /** Writes a hard link to a file that was already written. */
     void link(String path, String first) throws IOException {
         String name = name(path, false);
         String target = name(first, false);
@@ -79,13 +78,13 @@ final class TreeTar implements AutoCloseable {
         entry.setDevMajor(node.major());
         entry.setDevMinor(node.minor());
         entry.setSize(node.content().sizeBytes());
-        // A file has one pax header: where it is ours, the library must not need one.
+        // A file has only one pax header. If this class wrote it, the library must not add another.
         out.setBigNumberMode(
                 ownHeader ? TarArchiveOutputStream.BIGNUMBER_STAR : TarArchiveOutputStream.BIGNUMBER_POSIX);
         put(entry, node.content());
     }
 
-    /** All of a file that a pax header can hold: the library takes values of UTF-8 only. */
+    /** Writes the pax header directly, because the library accepts only UTF-8 values. */
     private void putHeader(String name, FileNode node) throws IOException {
         ByteArrayOutputStream records = new ByteArrayOutputStream();
         records.writeBytes(PaxRecords.of("path", name));
@@ -131,7 +130,7 @@ final class TreeTar implements AutoCloseable {
         };
     }
 
-    /** Ends the tar, and what it is written to. */
+    /** Finishes the tar and closes the underlying stream. */
     @Override
     public void close() throws IOException {
         out.close();

@@ -20,20 +20,21 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Stores a tree as the bytes of one image: packs of small files and the bytes of larger ones, then the listing, a line of JSON
- * a name, then {@linkplain Trailer what tells} where that is. The same files next to each other give the same chunks, wherever they are.
+ * Serializes a file tree into the chunk store as one image. The image holds packs of small files and the contents of
+ * larger ones, then a listing with one JSON line per entry, then a {@link Trailer} that locates the listing. The same
+ * sequence of files yields the same chunks at any position, so similar trees deduplicate.
  */
 final class TreeWriter {
     private static final ObjectWriter JSON = new ObjectMapper().writer();
     private static final int ALIGNMENT = 4096;
     private static final int WINDOW_BYTES = 1 << 18;
 
-    /** Where a pack ends is told by its files, so that one file more does not change all packs after it. */
+    /** File hashes decide where a pack ends, so that one added file does not change all later packs. */
     private static final int PACK_MIN_BYTES = 24 << 10;
 
     private static final int PACK_END_MASK = 0x3f;
 
-    /** Files of which it is known where they are, so that another like it need not be stored. */
+    /** The limit of small files that are remembered for deduplication. */
     private static final int MAX_KNOWN = 1 << 20;
 
     private final DataChunker out;
@@ -66,27 +67,27 @@ final class TreeWriter {
             b.putLong(16, listingAt).putLong(24, listingBytes).putLong(32, names);
         }
 
-        /** Null if a tree does not end so. */
+        /** Returns null if the bytes are not a tree's trailer. */
         static Trailer of(ByteBuffer b, long treeBytes) throws BadArchiveException {
             ByteBuffer in = b.duplicate().order(ByteOrder.LITTLE_ENDIAN);
             if (in.getLong(0) != MAGIC) {
                 return null;
             }
             if (in.getInt(8) != VERSION) {
-                throw new BadArchiveException("the tree has version " + in.getInt(8) + ", this program knows " + VERSION
-                        + ": use a newer stardust");
+                throw new BadArchiveException("the file tree has version " + in.getInt(8)
+                        + ", but this release supports only version " + VERSION + ": use a newer stardust");
             }
             Trailer trailer = new Trailer(in.getLong(16), in.getLong(24), in.getLong(32));
             if (trailer.listingAt < 0
                     || trailer.listingBytes < 0
                     || trailer.listingAt > treeBytes - BYTES - trailer.listingBytes) {
-                throw new BadArchiveException("the listing of the tree lies outside of it");
+                throw new BadArchiveException("the file tree is damaged: its listing lies outside the image");
             }
             return trailer;
         }
     }
 
-    /** Stores a tree; gives how many bytes the image has. */
+    /** Stores a tree and returns the image's size. */
     long write(MergedTree tree) throws IOException {
         tree.walk((path, node) -> {
             if (node.content().sizeBytes() > 0 && !places.containsKey(node)) {
@@ -113,7 +114,7 @@ final class TreeWriter {
         return position + Trailer.BYTES;
     }
 
-    /** A lone surrogate, which stands for a byte of a name that is no UTF-8, has no UTF-8 either. */
+    /** Escapes the lone surrogates of non-UTF-8 names, which cannot be encoded as UTF-8. */
     private static byte[] json(TreeEntry entry) throws IOException {
         ObjectWriter writer =
                 FileNames.isRaw(entry.path() + entry.target()) ? JSON.with(JsonWriteFeature.ESCAPE_NON_ASCII) : JSON;

@@ -9,9 +9,9 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32;
 
 /**
- * Disks that were laid out for sectors of 4096 bytes, while those of guests have 512: their partition table (GPT, UEFI specification 2.10, chapter
- * 5) lies where nobody would look, and counts in the wrong unit. Such a disk gets a second table in the gaps of the first; all data stays where
- * it is.
+ * Adapts disks that were partitioned for 4096-byte sectors (4Kn) to the 512-byte sectors of guests. A guest would not
+ * find their GPT (UEFI specification 2.10, chapter 5), which also counts in the wrong unit. This class adds a second
+ * table in unused space, and moves no data.
  */
 final class WideSectors {
     private static final int WIDE = 4096;
@@ -23,14 +23,14 @@ final class WideSectors {
     private static final int ENTRIES = 128;
     private static final int TABLE_BYTES = ENTRIES * ENTRY_BYTES;
 
-    /** Behind the first table, which begins with the third of its sectors. */
+    /** Just after the original table, which starts at the third 4096-byte sector. */
     private static final int TABLE_AT = 2 * WIDE + TABLE_BYTES;
 
     private static final int FIRST_FREE = (TABLE_AT + TABLE_BYTES) / NARROW;
 
     private WideSectors() {}
 
-    /** Whether a disk has a table for such sectors only. */
+    /** Returns whether a disk has a GPT only for 4096-byte sectors. */
     static boolean is(Path disk) throws IOException {
         try (FileChannel file = FileChannel.open(disk)) {
             return file.size() > TABLE_AT + TABLE_BYTES
@@ -42,7 +42,7 @@ final class WideSectors {
     /**
      * Adds the second table.
      *
-     * @throws BadArchiveException when the first is damaged, or leaves no room for it
+     * @throws BadArchiveException if the original table is damaged or leaves no space for it
      */
     static void adapt(Path disk) throws IOException {
         try (FileChannel file = FileChannel.open(disk, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
@@ -50,17 +50,18 @@ final class WideSectors {
             boolean plain = header.getLong(72) == 2 && header.getInt(80) == ENTRIES && header.getInt(84) == ENTRY_BYTES;
             ByteBuffer table = read(file, 2L * WIDE, TABLE_BYTES);
             if (!plain || crc(table) != header.getInt(88)) {
-                throw new BadArchiveException(disk + " is laid out for sectors of 4096 bytes, and its partition table"
-                        + " is damaged or of an unusual form: guests have sectors of 512 bytes");
+                throw new BadArchiveException("cannot convert " + disk
+                        + " from sectors of 4096 bytes to the 512-byte sectors that guests use: its partition table"
+                        + " is damaged or has an unusual layout");
             }
             for (int at = 0; at < TABLE_BYTES; at += ENTRY_BYTES) {
                 long first = table.getLong(at + 32) * TIMES;
                 long last = table.getLong(at + 40) * TIMES + TIMES - 1;
                 boolean used = table.getLong(at) != 0 || table.getLong(at + 8) != 0;
                 if (used && (first < FIRST_FREE || last < first || last >= file.size() / NARROW)) {
-                    throw new BadArchiveException(
-                            disk + " is laid out for sectors of 4096 bytes, and leaves no room for a"
-                                    + " partition table for those of guests, which have 512");
+                    throw new BadArchiveException("cannot convert " + disk
+                            + " from sectors of 4096 bytes to the 512-byte sectors that guests use: its partitions leave"
+                            + " no space for a second partition table");
                 }
                 if (used) {
                     table.putLong(at + 32, first).putLong(at + 40, last);
@@ -81,7 +82,7 @@ final class WideSectors {
         return (int) crc.getValue();
     }
 
-    /** What is missing is zero. */
+    /** Bytes beyond the end of the file read as zeros. */
     private static ByteBuffer read(FileChannel file, long at, int length) throws IOException {
         return ForeignDisk.at(file, at, length).clear().order(ByteOrder.LITTLE_ENDIAN);
     }

@@ -23,11 +23,14 @@ import java.util.zip.ZipFile;
 import org.apache.commons.codec.digest.DigestUtils;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 
-/** Disk images as they are handed on: compressed, in a zip, or in an OVA, which is a tar that begins with their description. */
+/**
+ * Extracts a disk image from the wrapper in which it is distributed: a compressed file, a zip, an OVA, a Vagrant box or
+ * a cloud image tar.
+ */
 final class WrappedDisk {
     private static final Pattern DISK = Pattern.compile("(?i).*\\.(vmdk|vhdx?|vdi|qcow2?|img|raw|iso)(\\.gz)?");
 
-    /** What archives begin with that hold a disk: those of OVF, of Vagrant, and of clouds that have nothing beside the disk. */
+    /** The first entry of an archive that holds a disk: an OVF descriptor, Vagrant metadata, or the disk itself. */
     private static final Pattern DESCRIPTION =
             Pattern.compile("(?i)(\\./)?([^/]+\\.(ovf|vmdk|qcow2|img|raw)|Vagrantfile|metadata\\.json|info\\.json)");
 
@@ -37,11 +40,11 @@ final class WrappedDisk {
     private WrappedDisk() {}
 
     /**
-     * Takes one wrapping off.
+     * Removes one level of wrapping.
      *
-     * @param folder takes what was in it, as a sparse file
-     * @return that file, which the caller deletes; null if there is no wrapping
-     * @throws BadArchiveException when the wrapping is damaged, or there is no disk in it
+     * @param folder receives the content as a sparse file
+     * @return that file, which the caller must delete; null if the source is not wrapped
+     * @throws BadArchiveException if the wrapper is damaged or contains no disk
      */
     static Path unwrapped(Path from, Path folder) throws IOException {
         if (!Files.isRegularFile(from)) {
@@ -88,7 +91,7 @@ final class WrappedDisk {
             ZipEntry disk = zip.stream()
                     .filter(entry -> !entry.isDirectory())
                     .max(Comparator.comparingLong(ZipEntry::getSize))
-                    .orElseThrow(() -> new BadArchiveException(from + " is a zip with nothing in it"));
+                    .orElseThrow(() -> new BadArchiveException(from + " is an empty zip archive"));
             // ZipFile does not verify checksums.
             try (CheckedInputStream in =
                     new CheckedInputStream(reading(from, () -> zip.getInputStream(disk)), new CRC32())) {
@@ -183,8 +186,8 @@ final class WrappedDisk {
                 }
                 size += n;
                 if (written > maxBytes || size > Manifest.MAX_SIZE_BYTES) {
-                    throw new BadArchiveException(from + " has more than " + (maxBytes >> 30)
-                            + " GiB of data in it: unpack it first, and import what was in it");
+                    throw new BadArchiveException(from + " contains more than " + (maxBytes >> 30)
+                            + " GiB of data: unpack it first, then import the unpacked file");
                 }
             }
             if (size > out.size()) {
@@ -198,7 +201,7 @@ final class WrappedDisk {
         T read() throws IOException;
     }
 
-    /** What a damaged wrapping does to whoever reads it, in words. */
+    /** Runs a read, and reports any failure as damage to the wrapper. */
     private static <T> T reading(Path from, Reading<T> what) throws BadArchiveException {
         try {
             return what.read();

@@ -1,2 +1,5 @@
-/** What disks are imported from: raw images, other formats, archives, folders, images of containers. */
+/**
+ * Converts import sources to raw disks or stored file trees: disk images of other hypervisors, archives, directories
+ * and container images.
+ */
 package dev.stardust.chunk.format;

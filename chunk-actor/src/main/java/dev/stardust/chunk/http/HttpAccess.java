@@ -15,7 +15,8 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocketFactory;
 
 /**
- * Connects to image registries and web servers, with the proxies and private certificate authorities of this host.
+ * Opens HTTP connections to image registries and web servers, using this host's proxy settings and private certificate
+ * authorities.
  *
  * <p>Internal: not part of the supported API.
  */

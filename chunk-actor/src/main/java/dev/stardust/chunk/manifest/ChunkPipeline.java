@@ -13,8 +13,8 @@ import java.util.Map;
 import java.util.concurrent.ArrayBlockingQueue;
 
 /**
- * Hashes and stores batches of chunks on several threads and builds the manifest in the order the batches were
- * submitted. A batch's memory is reused once it is in the manifest, so memory is bounded.
+ * Hashes and stores batches of chunks on several threads, and builds the manifest in submission order. A batch's buffer
+ * is reused once its chunks are in the manifest, so memory use is bounded.
  */
 final class ChunkPipeline implements AutoCloseable {
     static final int BATCH_BYTES = 1 << 20;
@@ -42,10 +42,10 @@ final class ChunkPipeline implements AutoCloseable {
         pool = Pool.of(threadCount, "chunk-put");
     }
 
-    /** A piece of a batch: bytes to store, or a chunk known already. */
+    /** One chunk of a batch: either bytes to store, or the id of a chunk that is already stored. */
     private record Piece(long offset, int at, int length, ChunkId known) {}
 
-    /** Memory and what lies in it. */
+    /** A buffer and the chunks in it. */
     static final class Batch {
         private final NativeBuffer memory = new NativeBuffer(BATCH_BYTES);
         private final List<Piece> pieces = new ArrayList<>();
@@ -97,7 +97,11 @@ final class ChunkPipeline implements AutoCloseable {
         }
     }
 
-    /** An empty batch, waiting for one if need be. @throws IOException what storing an earlier batch has failed with */
+    /**
+     * Returns an empty batch, and blocks until one is free.
+     *
+     * @throws IOException if storing an earlier batch failed
+     */
     Batch take() throws IOException {
         Batch b;
         try {
@@ -157,7 +161,7 @@ final class ChunkPipeline implements AutoCloseable {
         return manifest.build(sizeBytes);
     }
 
-    /** Returns a batch that was taken and not filled. */
+    /** Puts back a batch that was taken but not filled. */
     void giveBack(Batch batch) {
         free.add(batch);
     }
@@ -176,7 +180,7 @@ final class ChunkPipeline implements AutoCloseable {
         }
     }
 
-    /** Stops the threads; on return none touches the sink any more. */
+    /** Stops the threads. After this returns, none of them uses the sink. */
     @Override
     public void close() {
         pool.close();

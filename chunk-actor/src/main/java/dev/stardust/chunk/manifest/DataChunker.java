@@ -7,9 +7,9 @@ import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
 
 /**
- * Turns a disk's data, given in ascending order, into chunks and a manifest. Zero blocks of 4 KiB that make a run of at
- * least {@link #HOLE_BYTES} become holes; what lies between two holes is cut by FastCDC on its own. So the manifest
- * depends on the data only, not on how sparse the file is or in what portions it came. One thread feeds it.
+ * Splits a disk's data, given in ascending order, into chunks and builds its manifest. A run of zero 4 KiB blocks of at
+ * least {@link #HOLE_BYTES} becomes a hole, and FastCDC splits the data between two holes independently. The manifest
+ * therefore depends only on the data, not on how sparse the file is or how it was read. Not thread safe.
  */
 public final class DataChunker implements AutoCloseable {
     /** Zero runs shorter than this are stored with the data around them, where they compress to almost nothing. */
@@ -21,21 +21,21 @@ public final class DataChunker implements AutoCloseable {
     private final ChunkPipeline pipeline;
     private final FastCdc cdc;
     private ChunkPipeline.Batch batch;
-    /** Bytes in the batch, of which those from {@code uncut} on are not cut yet. */
+    /** The bytes in the batch. Those from {@code uncut} on are not yet split into chunks. */
     private int filled;
 
     private int uncut;
     /** Offset in the image of the byte after the last one given. */
     private long position;
-    /** Zero bytes just before {@code position} of which it is not known yet whether they are a hole. */
+    /** The number of zero bytes just before {@code position} that may still become a hole. */
     private long zeros;
 
     private boolean inRun;
 
     /**
-     * Makes one for an image.
+     * Creates a chunker for one image.
      *
-     * @param threads how many threads hash, compress and put into {@code sink}
+     * @param threads the number of threads that hash, compress and write to {@code sink}
      */
     public DataChunker(ChunkSink sink, FastCdc cdc, int threads) throws IOException {
         this.cdc = cdc;
@@ -43,7 +43,7 @@ public final class DataChunker implements AutoCloseable {
         batch = pipeline.take();
     }
 
-    /** Adds {@code length} bytes at {@code offset}, at or after the last end; copied before it returns. */
+    /** Copies in {@code length} bytes at {@code offset}, which must not be before the end of the previous data. */
     public void data(long offset, long address, int length) throws IOException {
         skipTo(offset);
         int start = 0;
@@ -62,12 +62,12 @@ public final class DataChunker implements AutoCloseable {
         append(address + start, length - start);
     }
 
-    /** Lets what follows be cut on its own, whatever came before it. */
+    /** Forces a chunk boundary, so that the following data is split independently of the previous data. */
     public void boundary() throws IOException {
         endRun();
     }
 
-    /** Adds bytes at {@code offset}, at or after the last end, as one chunk; copied before it returns. */
+    /** Copies in exactly one chunk at {@code offset}, which must not be before the end of the previous data. */
     public void chunk(long offset, long address, int length) throws IOException {
         skipTo(offset);
         endRun();
@@ -82,7 +82,7 @@ public final class DataChunker implements AutoCloseable {
         position = offset + length;
     }
 
-    /** Adds a chunk that is stored already, at {@code offset}: kept as it is. */
+    /** Adds an already stored chunk at {@code offset}, unchanged. */
     public void keep(long offset, int length, ChunkId id) throws IOException {
         skipTo(offset);
         endRun();
@@ -94,7 +94,10 @@ public final class DataChunker implements AutoCloseable {
         position = offset + length;
     }
 
-    /** Ends the image, which has so many bytes, and waits until all chunks are put, durable after the sink's next sync. */
+    /**
+     * Completes an image of {@code sizeBytes} and waits until all chunks are written. They are durable after the sink's
+     * next sync.
+     */
     public Manifest finish(long sizeBytes) throws IOException {
         endRun();
         if (batch.isEmpty()) {
@@ -105,12 +108,12 @@ public final class DataChunker implements AutoCloseable {
         return pipeline.finish(sizeBytes);
     }
 
-    /** Chunks that the sink did not have; after {@link #finish(long)}. */
+    /** Returns the number of chunks that were new to the sink. Valid after {@link #finish(long)}. */
     public long newChunks() {
         return pipeline.newChunks();
     }
 
-    /** Bytes the sink grew by; after {@link #finish(long)}. */
+    /** Returns the bytes by which the sink grew. Valid after {@link #finish(long)}. */
     public long storedBytes() {
         return pipeline.storedBytes();
     }
@@ -122,7 +125,8 @@ public final class DataChunker implements AutoCloseable {
 
     private void skipTo(long offset) throws IOException {
         if (offset < position) {
-            throw new IllegalArgumentException("data at " + offset + " comes after " + position);
+            throw new IllegalArgumentException(
+                    "data must be added in ascending order, but offset " + offset + " is before " + position);
         }
         zero(offset - position);
     }
@@ -135,7 +139,7 @@ public final class DataChunker implements AutoCloseable {
         }
     }
 
-    /** Data follows: the zeros before it are part of the run, if there is one. */
+    /** Called before non-zero data: adds the pending zeros to the current run, or starts a new run. */
     private void startOrGoOn() throws IOException {
         int n = inRun ? (int) zeros : 0;
         zeros = 0;
@@ -168,7 +172,7 @@ public final class DataChunker implements AutoCloseable {
         }
     }
 
-    /** Cuts as long as at least {@code needed} uncut bytes are there. */
+    /** Splits off chunks while at least {@code needed} bytes remain. */
     private void cut(int needed) {
         long end = position - zeros;
         while (filled - uncut >= needed) {
@@ -178,7 +182,7 @@ public final class DataChunker implements AutoCloseable {
         }
     }
 
-    /** Goes on in a new batch, taking the uncut bytes along. */
+    /** Submits the batch and moves its unsplit bytes to a new one. */
     private void nextBatch() throws IOException {
         ChunkPipeline.Batch next = pipeline.take();
         int rest = filled - uncut;

@@ -2,7 +2,10 @@ package dev.stardust.chunk.manifest;
 
 import java.io.IOException;
 
-/** Where a sparse file holds data, rounded out to whole blocks, whatever the size of the file system's own blocks is. */
+/**
+ * Iterates over the data ranges of a sparse file. Ranges are rounded outward to 4 KiB, regardless of the file system's
+ * block size.
+ */
 final class DataRuns {
     private static final long BLOCK_BYTES = 4096;
 
@@ -12,7 +15,10 @@ final class DataRuns {
     private long begin;
     private long end;
 
-    /** The first byte of a kind from there on, as {@code lseek(2)} finds it; the file's size when there is none. */
+    /**
+     * Finds the next data byte or hole at or after a position, like {@code lseek(2)}. Returns the file's size if there
+     * is none.
+     */
     @FunctionalInterface
     interface Seek {
         long from(long position) throws IOException;
@@ -28,7 +34,7 @@ final class DataRuns {
         this.sizeBytes = sizeBytes;
     }
 
-    /** Goes on to the next run, the first at first; false when there is none. */
+    /** Advances to the next range. Returns false if there is none. */
     boolean next() throws IOException {
         if (end >= sizeBytes) {
             return false;
@@ -37,7 +43,7 @@ final class DataRuns {
         if (data >= sizeBytes) {
             return false;
         }
-        // Looked for from the data itself: the begin of its block may be a hole.
+        // Search from the data itself, because the start of its block may be a hole.
         long hole = nextHole.from(data);
         begin = Math.max(end, data & -BLOCK_BYTES);
         end = Math.min(sizeBytes, (hole + BLOCK_BYTES - 1) & -BLOCK_BYTES);

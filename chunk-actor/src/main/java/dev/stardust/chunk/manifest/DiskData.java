@@ -2,29 +2,29 @@ package dev.stardust.chunk.manifest;
 
 import java.io.IOException;
 
-/** The bytes of a disk that is imported: read once, in order, without its holes. */
+/** The content of a disk that is being imported. It is read once, in order, and holes are skipped. */
 public interface DiskData extends AutoCloseable {
-    /** What is read, for messages. */
+    /** Returns the source's name for messages. */
     String name();
 
-    /** The size in bytes as far as it is known before all is read, for a progress bar; else 0. */
+    /** Returns the expected size in bytes for a progress bar, or 0 if it is not known in advance. */
     long expectedBytes();
 
     /**
-     * Reads the next portion that is not in a hole.
+     * Reads the next range that is not a hole.
      *
-     * @param address where to, with room for {@code capacity} bytes
-     * @return its bytes, 0 at the end
+     * @param address the destination, with space for {@code capacity} bytes
+     * @return the number of bytes read, or 0 at the end
      */
     int read(long address, int capacity) throws IOException;
 
-    /** Where in the disk the portion that was read last begins. */
+    /** Returns the disk offset of the range that was read last. */
     long offset();
 
     /**
-     * The size in bytes of the disk, once all is read.
+     * Returns the disk's size in bytes. Valid once everything is read.
      *
-     * @throws IOException when it changed meanwhile
+     * @throws IOException if the source changed while it was read
      */
     long sizeBytes() throws IOException;
 

@@ -11,26 +11,26 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Writes what a manifest describes into a new, sparse file, on several threads. */
+/** Writes the image that a manifest describes into a new sparse file, on several threads. */
 public final class ImageExporter {
     private static final int WINDOW_BYTES = 1 << 20;
 
-    /** Extents that a thread takes at once. */
+    /** The number of extents that a thread claims at a time. */
     private static final int SHARE = 64;
 
     private final ChunkReader chunks;
     private final int threads;
 
-    /** Exports from {@code chunks} on so many threads. */
+    /** Creates an exporter that reads from {@code chunks} on {@code threads} threads. */
     public ImageExporter(ChunkReader chunks, int threads) {
         this.chunks = chunks;
         this.threads = threads;
     }
 
     /**
-     * Writes an image into an empty file. Not durable before the file is synced.
+     * Writes an image into an empty file. The caller must sync the file to make it durable.
      *
-     * @throws dev.stardust.chunk.chunk.CorruptChunkException when a chunk is not what the manifest says
+     * @throws dev.stardust.chunk.chunk.CorruptChunkException if a chunk does not match the manifest
      */
     public void export(Manifest manifest, NativeFile file, Progress progress) throws IOException {
         file.truncate(manifest.sizeBytes());
@@ -47,7 +47,7 @@ public final class ImageExporter {
             try {
                 await(parts);
             } finally {
-                next.set(manifest.count()); // One that failed ends the others.
+                next.set(manifest.count()); // If one thread failed, this stops the others.
             }
         }
     }
@@ -67,7 +67,7 @@ public final class ImageExporter {
         }
     }
 
-    /** How much all threads have written. */
+    /** Sums the progress of all threads. */
     private static final class Written {
         private final long total;
         private final Progress progress;
@@ -84,7 +84,7 @@ public final class ImageExporter {
         }
     }
 
-    /** What one thread does. */
+    /** The work of one thread. */
     private final class Part {
         private final Manifest manifest;
         private final NativeFile file;

@@ -9,8 +9,9 @@ import java.io.InterruptedIOException;
 import java.nio.file.Path;
 
 /**
- * Imports a disk image: reads it once, skipping holes, and cuts, hashes, compresses and stores it on all cores while
- * the SHA-256 of the whole is taken beside if it is wanted. Memory is bounded at a few MiB a core.
+ * Imports a disk image into a chunk store. It reads the image once, skips holes, and splits, hashes, compresses and
+ * stores the data on all cores. Optionally it computes the image's SHA-256 in parallel. It uses a few MiB of memory per
+ * core.
  */
 public final class ImageImporter {
     private static final int WINDOW_BYTES = 1 << 20;
@@ -24,7 +25,7 @@ public final class ImageImporter {
         this(sink, Runtime.getRuntime().availableProcessors());
     }
 
-    /** Imports into {@code sink} on so many threads. */
+    /** Imports into {@code sink} on {@code threads} threads. */
     public ImageImporter(ChunkSink sink, int threads) {
         this.sink = sink;
         this.threads = threads;
@@ -42,9 +43,10 @@ public final class ImageImporter {
     }
 
     /**
-     * Imports what {@code data} has; otherwise as {@link #importImage(Path, Progress)}.
+     * Like {@link #importImage(Path, Progress)}, but reads from {@code data}.
      *
-     * @param digest whether to take the SHA-256 of the whole, holes too, which costs as much as all the rest
+     * @param digest whether to compute the SHA-256 of the whole image, holes included, which costs as much as the
+     *     rest of the import
      */
     public ImportResult importImage(DiskData data, boolean digest, Progress progress) throws IOException {
         try (DataChunker chunker = new DataChunker(sink, FastCdc.DISK, threads);
@@ -74,7 +76,7 @@ public final class ImageImporter {
         }
     }
 
-    /** Digests a hole in steps: the digest takes its time, and somebody watches. */
+    /** Hashes a hole in steps, so that progress is still reported while a large hole is hashed. */
     private static void zeros(long begin, long end, long total, StreamDigest sha256, Progress progress)
             throws InterruptedIOException {
         for (long position = begin; position < end; ) {

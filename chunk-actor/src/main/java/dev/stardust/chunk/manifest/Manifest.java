@@ -5,8 +5,8 @@ import dev.stardust.chunk.chunk.FastCdc;
 import java.util.Arrays;
 
 /**
- * What a disk image or a memory is made of: chunks at ascending offsets that do not overlap; all between them is zeros.
- * Immutable; 44 bytes an extent.
+ * Lists the chunks that make up a disk or memory image. Each entry (extent) places one chunk at an offset. Extents
+ * ascend and do not overlap, and the gaps between them read as zeros. Immutable; uses 44 bytes per extent.
  */
 public final class Manifest {
     /** The largest size a manifest may describe, in bytes: 64 TiB. */
@@ -26,7 +26,7 @@ public final class Manifest {
         ids = Arrays.copyOf(b.ids, 4 * count);
     }
 
-    /** A manifest of {@code sizeBytes} with nothing in it yet. */
+    /** Returns a builder for an image of {@code sizeBytes}. */
     public static Builder builder(long sizeBytes) {
         return new Builder(sizeBytes);
     }
@@ -68,7 +68,7 @@ public final class Manifest {
         return before >= 0 && end(before) > offset ? before : before + 1;
     }
 
-    /** The same in another size; behind its end it is zero. */
+    /** Returns a manifest with the same extents and another size. Added space reads as zeros. */
     public Manifest sized(long otherBytes) {
         Builder all = builder(otherBytes);
         for (int i = 0; i < count; i++) {
@@ -86,7 +86,7 @@ public final class Manifest {
         return sum;
     }
 
-    /** Bytes of its extents that the other has not, or not at the same place. */
+    /** Returns the total length of the extents whose chunk {@code other} does not have at the same offset. */
     public long bytesOtherThan(Manifest other) {
         long bytes = 0;
         for (int i = 0; i < count(); i++) {
@@ -119,7 +119,7 @@ public final class Manifest {
         return "Manifest of " + sizeBytes + " bytes in " + count + " chunks";
     }
 
-    /** Takes extents in ascending order. */
+    /** Builds a manifest from extents in ascending order. */
     public static final class Builder {
         private final long sizeBytes;
         private int count;
@@ -134,7 +134,7 @@ public final class Manifest {
         private static long checked(long sizeBytes) {
             if (sizeBytes < 1 || sizeBytes > MAX_SIZE_BYTES) {
                 throw new IllegalArgumentException(
-                        "a manifest describes 1 to " + MAX_SIZE_BYTES + " bytes, not " + sizeBytes);
+                        "a manifest must describe 1 to " + MAX_SIZE_BYTES + " bytes, not " + sizeBytes);
             }
             return sizeBytes;
         }
@@ -147,8 +147,8 @@ public final class Manifest {
         public Builder add(long offset, int length, ChunkId id) {
             long previousEnd = end();
             if (length < 1 || length > FastCdc.MAX_CHUNK_BYTES || offset < previousEnd || offset > sizeBytes - length) {
-                throw new IllegalArgumentException("extent of " + length + " bytes at " + offset
-                        + " does not fit after " + previousEnd + " in " + sizeBytes);
+                throw new IllegalArgumentException("invalid extent of " + length + " bytes at offset " + offset
+                        + ": the previous extent ends at " + previousEnd + " and the image at " + sizeBytes);
             }
             if (count == offsets.length) {
                 offsets = Arrays.copyOf(offsets, 2 * count);
@@ -174,10 +174,11 @@ public final class Manifest {
             return build(sizeBytes);
         }
 
-        /** As {@link #build()}, and the size is {@code sizeBytes}, which is not less than where the last extent ends. */
+        /** Like {@link #build()}, with another size, which must not be less than the end of the last extent. */
         public Manifest build(long sizeBytes) {
             if (end() > checked(sizeBytes)) {
-                throw new IllegalArgumentException("extents up to " + end() + " do not fit in " + sizeBytes);
+                throw new IllegalArgumentException(
+                        "the extents end at offset " + end() + ", beyond the image size of " + sizeBytes + " bytes");
             }
             return new Manifest(this, sizeBytes);
         }

@@ -12,9 +12,12 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
-/** Stores manifests as chunks and reads them back: a tree of pieces under one root id. */
+/**
+ * Stores manifests in the chunk store and reads them back. A manifest is stored as a tree of chunks (pieces), and is
+ * identified by the id of the root.
+ */
 public final class ManifestStore {
-    /** How many extents and holes a manifest may have unless the reader says otherwise: some 100 GB of dense data. */
+    /** The default limit of extents and holes in a manifest, enough for about 100 GB of dense data. */
     public static final int MAX_EXTENTS = 1 << 22;
 
     private ManifestStore() {}
@@ -34,11 +37,11 @@ public final class ManifestStore {
     }
 
     /**
-     * Reads a manifest and checks all of it.
+     * Reads and fully validates a manifest.
      *
-     * @param maxExtents how many extents and holes it may have
-     * @throws dev.stardust.chunk.chunk.CorruptChunkException when it is damaged, contradicts itself or is too large
-     * @throws dev.stardust.chunk.store.UnsupportedVersionException when a newer release wrote it
+     * @param maxExtents the limit of extents and holes
+     * @throws dev.stardust.chunk.chunk.CorruptChunkException if it is damaged, inconsistent or too large
+     * @throws dev.stardust.chunk.store.UnsupportedVersionException if a newer release wrote it
      */
     public static Manifest read(ChunkId root, ChunkSource source, int maxExtents) throws IOException {
         Manifest.Builder[] manifest = new Manifest.Builder[1];
@@ -52,7 +55,10 @@ public final class ManifestStore {
         return manifest[0].build();
     }
 
-    /** The ids of all pieces of a manifest, root first: what must be kept and copied with its chunks. */
+    /**
+     * Returns the ids of the chunks that store the manifest itself, root first. They must be kept and copied with the
+     * data chunks.
+     */
     public static List<ChunkId> pieces(ChunkId root, ChunkSource source) throws IOException {
         List<ChunkId> ids = new ArrayList<>();
         new Reader(source, MAX_EXTENTS, ids::add, size -> {}, (at, length, id) -> {}).read(root);
@@ -60,23 +66,23 @@ public final class ManifestStore {
     }
 
     /**
-     * Names all that must be kept with a manifest, its pieces and its chunks, a chunk as often as it occurs. Takes little
-     * memory however large the manifest is.
+     * Passes every chunk that a manifest needs to {@code needed}: its own pieces, and each data chunk once per
+     * occurrence. Uses little memory, even for a large manifest.
      */
     public static void forEach(ChunkId root, ChunkSource source, Consumer<ChunkId> needed) throws IOException {
         forEach(root, source, Integer.MAX_VALUE, needed);
     }
 
-    /** The same of a manifest that anybody may have written: a few small pieces can have extents for hours. */
+    /** Lists the chunks of an untrusted manifest. Without a limit, a few small pieces could expand to hours of work. */
     public static void forEach(ChunkId root, ChunkSource source, int maxExtents, Consumer<ChunkId> needed)
             throws IOException {
         new Reader(source, maxExtents, needed, size -> {}, (at, length, id) -> needed.accept(id)).read(root);
     }
 
     /**
-     * The same, which refuses one of more bytes.
+     * Lists the chunks of an untrusted manifest, and also limits the image's size.
      *
-     * @throws IOException that says so
+     * @throws IOException if the image is larger than {@code maxBytes}
      */
     public static void forEach(
             ChunkId root, ChunkSource source, int maxExtents, long maxBytes, Consumer<ChunkId> needed)
@@ -85,11 +91,11 @@ public final class ManifestStore {
         new Reader(source, maxExtents, needed, size -> bytes[0] = size, (at, length, id) -> needed.accept(id))
                 .read(root);
         if (bytes[0] > maxBytes) {
-            throw new IOException("a part of it has " + bytes[0] + " bytes, and can have " + maxBytes);
+            throw new IOException("a disk or memory image has " + bytes[0] + " bytes, but the limit is " + maxBytes);
         }
     }
 
-    /** Gets the extents of a manifest that is read. */
+    /** Receives the extents of a manifest as it is read. */
     @FunctionalInterface
     private interface Extents {
         void extent(long at, int length, ChunkId id);
@@ -190,7 +196,8 @@ public final class ManifestStore {
                 long length = piece.length(i);
                 ChunkId id = piece.id(i);
                 if (length < 1 || length > end - at) {
-                    throw piece.wrong("entry " + i + " of " + length + " bytes at " + at + " passes its end at " + end);
+                    throw piece.wrong("entry " + i + " of " + length + " bytes at offset " + at
+                            + " is empty or extends past the piece's end at " + end);
                 }
                 if (piece.level() == 0) {
                     extent(piece, length, id);
@@ -209,12 +216,12 @@ public final class ManifestStore {
             }
             boolean hole = id.isZero();
             if (hole && lastWasHole) {
-                throw piece.wrong("two holes in a row at " + at);
+                throw piece.wrong("it has two holes in a row at offset " + at);
             }
             lastWasHole = hole;
             if (!hole) {
                 if (length > FastCdc.MAX_CHUNK_BYTES) {
-                    throw piece.wrong("a chunk of " + length + " bytes at " + at);
+                    throw piece.wrong("the chunk of " + length + " bytes at offset " + at + " is too large");
                 }
                 extents.extent(at, (int) length, id);
             }
@@ -224,7 +231,8 @@ public final class ManifestStore {
         private void child(PieceFormat piece, long length, ChunkId id) throws IOException {
             PieceFormat child = PieceFormat.wrap(id, source.fetch(id));
             if (child.level() != piece.level() - 1 || child.coveredBytes() != length) {
-                throw piece.wrong("piece " + id + " is not the one for " + length + " bytes at " + at);
+                throw piece.wrong(
+                        "child piece " + id + " does not match its entry of " + length + " bytes at offset " + at);
             }
             pieces.accept(id);
             read(child);

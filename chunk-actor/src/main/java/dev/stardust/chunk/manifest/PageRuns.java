@@ -13,9 +13,8 @@ import java.nio.file.Path;
 import java.util.function.LongPredicate;
 
 /**
- * Stores RAM as chunks: runs of up to 16 pages of 4 KiB that are not zero, never across a multiple of 64 KiB, so that a
- * page that comes or goes changes the chunks of its own 64 KiB only. And turns such a manifest, or any other, back into
- * a file.
+ * Stores guest RAM as chunks, and writes any manifest back to a file. Each chunk is a run of up to 16 non-zero 4 KiB
+ * pages. Runs never cross a 64 KiB boundary, so a changed page affects only the chunks of its own 64 KiB.
  */
 public final class PageRuns {
     /** Bytes of a page. */
@@ -37,11 +36,15 @@ public final class PageRuns {
         return store(address, length, page -> true, sink, threads);
     }
 
-    /** As the other; pages whose numbers {@code mayHold} denies are zero and not looked at, which would take memory for a file's holes. */
+    /**
+     * Stores memory, but treats pages whose numbers {@code mayHold} rejects as zero. Reading them would allocate memory
+     * for the holes of a mapped file.
+     */
     public static Manifest store(long address, long length, LongPredicate mayHold, ChunkSink sink, int threads)
             throws IOException {
         if (length <= 0 || length % PAGE_BYTES != 0 || address % PAGE_BYTES != 0) {
-            throw new IllegalArgumentException("memory consists of whole pages of 4096 bytes");
+            throw new IllegalArgumentException(
+                    "the memory's address and length must be multiples of the page size, 4096 bytes");
         }
         try (ChunkPipeline pipeline = new ChunkPipeline(sink, threads)) {
             ChunkPipeline.Batch batch = pipeline.take();
@@ -67,7 +70,7 @@ public final class PageRuns {
         }
     }
 
-    /** Bytes of the run of pages with data that starts at {@code at}, 0 when that page is zero. */
+    /** Returns the length of the run of non-zero pages at {@code at}, or 0 if that page is zero. */
     private static int run(long address, long at, long length, LongPredicate mayHold) {
         long end = Math.min(length, (at / WINDOW_BYTES + 1) * WINDOW_BYTES);
         long p = at;
@@ -78,9 +81,9 @@ public final class PageRuns {
     }
 
     /**
-     * Writes what a manifest describes into a sparse file, in place whole and durable or not at all.
+     * Writes the image that a manifest describes to a sparse file, atomically and durably.
      *
-     * @throws IOException also when a chunk is not what the manifest says
+     * @throws IOException also if a chunk does not match the manifest
      */
     public static void materialise(Manifest manifest, ChunkSource source, Path target) throws IOException {
         ChunkReader checked = source instanceof ChunkTier tier
@@ -88,8 +91,8 @@ public final class PageRuns {
                 : (id, length, address) -> {
                     byte[] raw = source.fetch(id);
                     if (raw.length != length || !Blake3.hash(raw).equals(id)) {
-                        throw new CorruptChunkException(
-                                "chunk " + id + " is not the " + length + " bytes that the manifest has");
+                        throw new CorruptChunkException("chunk " + id + " does not match the hash or the length ("
+                                + length + " bytes) in the manifest");
                     }
                     NativeBuffer.copy(raw, 0, address, length);
                 };

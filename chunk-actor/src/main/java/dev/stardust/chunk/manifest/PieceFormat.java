@@ -9,7 +9,8 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * A piece of a stored manifest, itself a chunk. Little-endian.
+ * The format of a manifest piece: one node of the tree in which a manifest is stored. Each piece is itself a chunk.
+ * Little-endian.
  *
  * <pre>
  *   0  magic "SDMF"
@@ -41,11 +42,11 @@ final class PieceFormat {
         this.id = id;
     }
 
-    /** A checked view of a piece's bytes. */
+    /** Validates a piece's bytes and returns a view of them. */
     static PieceFormat wrap(ChunkId id, byte[] piece) throws CorruptChunkException, UnsupportedVersionException {
         ByteBuffer b = ByteBuffer.wrap(piece).order(ByteOrder.LITTLE_ENDIAN);
         if (piece.length < HEADER_BYTES + ENTRY_BYTES || b.getInt(0) != MAGIC) {
-            throw new CorruptChunkException("chunk " + id + " is no manifest");
+            throw new CorruptChunkException("chunk " + id + " is not a manifest");
         }
         if (b.getInt(CRC_AT) != crc(piece, piece.length)) {
             throw new CorruptChunkException("manifest piece " + id + " is damaged: wrong checksum");
@@ -57,7 +58,7 @@ final class PieceFormat {
                     "manifest piece " + id + " of " + piece.length + " bytes cannot have " + entries + " entries");
         }
         if ((b.get(6) & 0xff) > MAX_LEVEL || b.get(7) != 0) {
-            throw new CorruptChunkException("manifest piece " + id + " has an impossible level");
+            throw new CorruptChunkException("manifest piece " + id + " has an invalid tree level");
         }
         return new PieceFormat(b, id);
     }
@@ -83,10 +84,10 @@ final class PieceFormat {
     }
 
     CorruptChunkException wrong(String what) {
-        return new CorruptChunkException("manifest piece " + id + " is wrong: " + what);
+        return new CorruptChunkException("manifest piece " + id + " is invalid: " + what);
     }
 
-    /** Collects entries and makes pieces of one level. */
+    /** Collects entries and encodes the pieces of one tree level. */
     static final class Encoder {
         private final int level;
         private final ByteBuffer bytes =
@@ -118,7 +119,7 @@ final class PieceFormat {
             covered += length;
         }
 
-        /** The piece; the encoder is empty again after {@link #clear()}. */
+        /** Returns the encoded piece. Call {@link #clear()} before starting the next one. */
         ByteBuffer piece() {
             int length = HEADER_BYTES + entries * ENTRY_BYTES;
             bytes.putInt(0, MAGIC);

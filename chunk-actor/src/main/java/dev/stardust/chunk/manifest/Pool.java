@@ -4,7 +4,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** Threads for one piece of work. When this is closed none of them runs any more. */
+/** A thread pool for one job. Closing it waits until all its tasks have finished. */
 record Pool(ExecutorService threads) implements AutoCloseable {
     static Pool of(int count, String name) {
         return new Pool(Executors.newFixedThreadPool(count, task -> {
@@ -14,7 +14,7 @@ record Pool(ExecutorService threads) implements AutoCloseable {
         }));
     }
 
-    /** Waits for what they were given, even if interrupted: it works on memory and files that are freed next. */
+    /** Waits for all tasks, even if interrupted, because they use memory and files that the caller frees next. */
     @Override
     public void close() {
         threads.shutdown();

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.manifest;
 
-/** Is told how far a long piece of work is; called from the thread that does it, often. */
+/** Receives the progress of a long operation. It is called frequently, on the thread that does the work. */
 @FunctionalInterface
 public interface Progress {
     Progress NONE = (done, total) -> {};

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 
-/** A raw disk image, or whatever else, in a file, whose holes are not read. */
+/** Reads a raw disk image, or any other file, for import into the chunk store, skipping its holes. */
 public final class RawFile implements DiskData {
     private static final int SECTOR_BYTES = 512;
 
@@ -27,18 +27,23 @@ public final class RawFile implements DiskData {
         runs = new DataRuns(file::nextData, file::nextHole, sizeBytes);
     }
 
-    /** Opens a disk image. @throws IOException when it cannot be one */
+    /**
+     * Opens a raw disk image.
+     *
+     * @throws IOException if the file is missing or its size is not valid for a disk
+     */
     public static RawFile open(Path path) throws IOException {
         return open(
                 path,
                 SECTOR_BYTES,
-                "a raw disk image has a multiple of 512, up to " + Manifest.MAX_SIZE_BYTES
-                        + ". If it is truncated, copy it again. If it has another format, convert it with 'qemu-img convert -O raw'");
+                "the size of a raw disk image must be a positive multiple of 512, up to " + Manifest.MAX_SIZE_BYTES
+                        + ". If it is truncated, copy it again. If it has another format, convert it with 'qemu-img"
+                        + " convert -O raw'");
     }
 
     /** Opens any file that is not empty. */
     public static RawFile ofFile(Path path) throws IOException {
-        return open(path, 1, "1 to " + Manifest.MAX_SIZE_BYTES + " can be stored");
+        return open(path, 1, "only files of 1 to " + Manifest.MAX_SIZE_BYTES + " bytes can be stored");
     }
 
     private static RawFile open(Path path, int unitBytes, String rule) throws IOException {
@@ -93,7 +98,8 @@ public final class RawFile implements DiskData {
     @Override
     public long sizeBytes() throws IOException {
         if (file.size() != sizeBytes || !Files.getLastModifiedTime(path).equals(modified)) {
-            throw new IOException(path + " changed while it was read: stop what writes to it and try again");
+            throw new IOException(
+                    path + " changed while it was read: stop the process that writes to it and try again");
         }
         return sizeBytes;
     }

@@ -9,39 +9,39 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** SHA-256, as others know images and layers by; our own chunks are known by BLAKE3. */
+/** Computes SHA-256 digests, by which other tools identify images and layers. Stardust's own chunks use BLAKE3. */
 public final class Sha256 {
     private static final int READ_BYTES = 1 << 20;
 
     private Sha256() {}
 
-    /** One that has seen nothing yet. */
+    /** Returns a new digest. */
     public static MessageDigest begin() {
         try {
             return MessageDigest.getInstance("SHA-256");
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java runtime has SHA-256", e);
+            throw new IllegalStateException("this Java runtime does not provide SHA-256", e);
         }
     }
 
-    /** What it has seen, in hex; it begins anew. */
+    /** Returns the digest's value in hex, and resets the digest. */
     public static String end(MessageDigest digest) {
         return HexFormat.of().formatHex(digest.digest());
     }
 
-    /** In hex. */
+    /** Returns the SHA-256 of the bytes, in hex. */
     public static String of(byte[] bytes) {
         MessageDigest digest = begin();
         digest.update(bytes);
         return end(digest);
     }
 
-    /** Of a text as UTF-8, in hex. */
+    /** Returns the SHA-256 of the text as UTF-8, in hex. */
     public static String of(String text) {
         return of(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Of a file, in hex. */
+    /** Returns the SHA-256 of the file, in hex. */
     public static String of(Path file) throws IOException {
         MessageDigest digest = begin();
         byte[] part = new byte[READ_BYTES];

@@ -6,7 +6,7 @@ import java.security.MessageDigest;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 
-/** Takes the SHA-256 of data that another thread reads, beside that thread's other work. */
+/** Computes a SHA-256 on a background thread, so that hashing overlaps with the reading thread's other work. */
 final class Sha256Thread implements StreamDigest {
     private static final int BUFFERS = 4;
     private static final byte[] ZEROS = new byte[64 << 10];
@@ -16,7 +16,7 @@ final class Sha256Thread implements StreamDigest {
     private final MessageDigest digest = Sha256.begin();
     private final Thread thread;
 
-    /** Bytes of a buffer, or so many zeros when the buffer is null; the end when there are none. */
+    /** {@code length} bytes of a buffer, or zeros if the buffer is null. A length of 0 marks the end. */
     private record Portion(NativeBuffer buffer, long length) {}
 
     Sha256Thread(int bufferBytes) {

@@ -4,7 +4,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.io.InputStream;
 
-/** A raw disk image that comes as a stream, whose size is known at its end. */
+/** Reads a raw disk image from a stream for import. The size is known only when the stream ends. */
 public final class StreamData implements DiskData {
     private static final int SECTOR_BYTES = 512;
 
@@ -48,7 +48,7 @@ public final class StreamData implements DiskData {
             filled += n;
         }
         if (position + filled > Manifest.MAX_SIZE_BYTES) {
-            throw new IOException(name + " has more than " + Manifest.MAX_SIZE_BYTES + " bytes: no disk is so large");
+            throw new IOException(name + " exceeds the maximum disk size of " + Manifest.MAX_SIZE_BYTES + " bytes");
         }
         offset = position;
         position += filled;
@@ -63,8 +63,9 @@ public final class StreamData implements DiskData {
     @Override
     public long sizeBytes() throws IOException {
         if (position == 0 || position % SECTOR_BYTES != 0) {
-            throw new IOException(name + " has " + position + " bytes; a raw disk image has a multiple of 512:"
-                    + " was it cut short, or is it of another format?");
+            throw new IOException(name + " has " + position
+                    + " bytes, but the size of a raw disk image must be a positive multiple of 512: check whether"
+                    + " it is truncated or has another format");
         }
         return position;
     }

@@ -4,8 +4,8 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.InterruptedIOException;
 
 /**
- * Digests what is read, or does not. The reader takes an empty buffer, fills it, hands it over to be digested, and may still
- * read it until it takes the next one.
+ * Computes an optional digest of the data that an import reads. The reader takes an empty buffer, fills it and submits
+ * it, and may keep reading it until it takes the next one.
  */
 interface StreamDigest extends AutoCloseable {
     NativeBuffer take() throws InterruptedIOException;
@@ -14,13 +14,13 @@ interface StreamDigest extends AutoCloseable {
 
     void digestZeros(long length) throws InterruptedIOException;
 
-    /** The digest of all that was handed over, in hex; empty if there is none. */
+    /** Returns the digest of all submitted data in hex, or an empty string if digests are off. */
     String finish() throws InterruptedIOException;
 
     @Override
     void close();
 
-    /** One that only lends its buffer. */
+    /** Returns an instance that only provides a buffer and computes no digest. */
     static StreamDigest none(int bufferBytes) {
         NativeBuffer buffer = new NativeBuffer(bufferBytes);
         return new StreamDigest() {

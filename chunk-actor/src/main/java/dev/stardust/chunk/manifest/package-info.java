@@ -1,2 +1,5 @@
-/** Manifests: what chunks an image, a disk or a memory is made of; importing images and storing memory. */
+/**
+ * Manifests, which list the chunks of a disk or memory image, and the code that splits images and guest memory into
+ * chunks and reassembles them.
+ */
 package dev.stardust.chunk.manifest;

@@ -2,7 +2,7 @@ package dev.stardust.chunk.memory;
 
 import org.agrona.UnsafeApi;
 
-/** Bits in memory that several processes have mapped. */
+/** A bitmap in memory that several processes share. */
 final class SharedBits {
     private static final int WORD_BITS = Long.SIZE;
 
@@ -10,33 +10,33 @@ final class SharedBits {
     private final long count;
 
     /**
-     * The bits from that address on, in words of 64.
+     * Wraps the 64-bit words that start at {@code address}.
      *
-     * @param count how many there are
+     * @param count the number of bits
      */
     SharedBits(long address, long count) {
         this.address = address;
         this.count = count;
     }
 
-    /** Bytes that so many bits take. */
+    /** Returns the bytes needed for {@code count} bits. */
     static long bytes(long count) {
         return (count + WORD_BITS - 1) / WORD_BITS * Long.BYTES;
     }
 
-    /** Whether a bit is set; if so, what was written before it was set is seen. */
+    /** Reads a bit with acquire semantics: if it is set, the writes that preceded setting it are visible. */
     boolean get(long i) {
         return (UnsafeApi.getLongAcquire(null, word(i)) & mask(i)) != 0;
     }
 
-    /** Sets a bit; who sees it set sees what was written before. */
+    /** Sets a bit with release semantics: a reader that sees it also sees the preceding writes. */
     void set(long i) {
         UnsafeApi.getAndBitwiseOrLong(null, word(i), mask(i));
     }
 
     private long word(long i) {
         if (i < 0 || i >= count) {
-            throw new IndexOutOfBoundsException("bit " + i + " of " + count);
+            throw new IndexOutOfBoundsException("bit index " + i + " is out of range for " + count + " bits");
         }
         return address + i / WORD_BITS * Long.BYTES;
     }

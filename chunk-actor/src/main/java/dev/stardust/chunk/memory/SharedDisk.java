@@ -13,8 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * A shared disk as its owner has it, who alone writes it. Not thread safe; readers in any process may read meanwhile, since an
- * extent is whole before its bit is set, and never changes.
+ * The writer's side of one disk's shared memory cache. Only the node writes it. Not thread safe, but other processes
+ * may read concurrently: an extent is complete before its bit is set, and never changes afterwards.
  */
 final class SharedDisk implements AutoCloseable {
     private final SharedLayout layout;
@@ -32,14 +32,15 @@ final class SharedDisk implements AutoCloseable {
         present = new SharedBits(head.address() + layout.presentAt(), layout.extents());
     }
 
-    /** Makes the file of a disk none of whose bytes are there. */
+    /** Creates an empty cache file for a disk. */
     static SharedDisk create(Path folder, ChunkId root, Manifest manifest) throws IOException {
         SharedLayout layout = new SharedLayout(root, manifest.sizeBytes(), manifest.count());
         Path path = layout.file(folder);
         Files.deleteIfExists(path);
         NativeFile file = NativeFile.create(path);
         try {
-            // Written, not left as holes: where there is no memory for them, that is told here, and not by a signal.
+            // Write the header pages instead of leaving holes, so that a lack of memory fails here and not later with
+            // SIGBUS.
             NativeBuffer zeros = new NativeBuffer(Math.toIntExact(layout.dataAt()));
             ByteBuffer header = layout.header();
             NativeBuffer.copyFrom(header, zeros.address());
@@ -54,7 +55,7 @@ final class SharedDisk implements AutoCloseable {
         }
     }
 
-    /** Bytes of an extent. */
+    /** Returns an extent's length in bytes. */
     int length(int extent) {
         return manifest.length(extent);
     }
@@ -63,7 +64,7 @@ final class SharedDisk implements AutoCloseable {
         return manifest.count();
     }
 
-    /** Brings an extent's bytes, verified, for all readers. */
+    /** Reads and verifies an extent, and publishes it to all readers. */
     void fill(int extent, ChunkReader chunks) throws IOException {
         int length = manifest.length(extent);
         chunks.read(manifest.id(extent), length, chunk.address());
@@ -71,7 +72,7 @@ final class SharedDisk implements AutoCloseable {
         present.set(extent);
     }
 
-    /** Takes its name away; its memory goes with its last reader. */
+    /** Deletes the file. Its memory is freed when the last reader unmaps it. */
     @Override
     public void close() throws IOException {
         try (file) {

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The disks that a host's readers share: of each, what they asked for is decompressed once and lies in memory once, as soon
- * as there are two who read it. Who does not find what it looks for reads its own chunks, so nothing here need succeed.
+ * A host's shared memory cache for disks. Once two VMs use the same disk image, each extent that they request is
+ * decompressed once and held in memory once. The cache is best effort: on a miss, a VM reads the chunk itself.
  */
 public final class SharedDisks implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SharedDisks.class);
@@ -40,10 +40,10 @@ public final class SharedDisks implements AutoCloseable {
     private boolean closed;
 
     /**
-     * None yet.
+     * Creates an empty cache.
      *
-     * @param folder of a file system in memory, ours alone and empty
-     * @param limitBytes how much memory all of them take at most
+     * @param folder an empty directory on an in-memory file system, used only by this cache
+     * @param limitBytes the memory limit for all disks together
      */
     public SharedDisks(Path folder, ChunkReader chunks, long limitBytes) {
         this.folder = folder;
@@ -55,10 +55,10 @@ public final class SharedDisks implements AutoCloseable {
         private final SharedDisk disk;
         private final Set<String> users = new HashSet<>();
 
-        /** What was asked for and is not there. */
+        /** The extents that were requested but are not cached yet. */
         private final BitSet wanted = new BitSet();
 
-        /** What was brought, or is being brought. */
+        /** The extents that are cached or being read. */
         private final BitSet taken = new BitSet();
 
         private long bytes;
@@ -69,7 +69,7 @@ public final class SharedDisks implements AutoCloseable {
         }
     }
 
-    /** Notes that somebody is about to read a disk, until it is {@linkplain #release released}. */
+    /** Registers a user of a disk, until it is {@linkplain #release released}. */
     public synchronized void use(String user, ChunkId root, Manifest manifest) {
         if (closed || limitBytes == 0) {
             return;
@@ -83,23 +83,26 @@ public final class SharedDisks implements AutoCloseable {
             entry.users.add(user);
             fillLater(entry);
         } catch (IOException e) {
-            LOG.warn("the disk {} is not shared: {}", root, e.getMessage());
+            LOG.warn(
+                    "cannot create the shared memory cache for disk {}, so each VM reads its own chunks: {}",
+                    root,
+                    e.getMessage());
         }
     }
 
-    /** Notes that somebody reads no disk any more. */
+    /** Removes a user from all disks, and drops the disks that have no user left. */
     public synchronized void release(String user) {
         for (Iterator<Entry> all = disks.values().iterator(); all.hasNext(); ) {
             Entry entry = all.next();
             if (entry.users.remove(user) && entry.users.isEmpty()) {
                 all.remove();
-                // After what it is being filled with.
+                // Runs after any fill that is in progress.
                 filler.execute(() -> end(entry));
             }
         }
     }
 
-    /** Notes that readers look for extents of a disk; unknown ones are passed over. Returns at once. */
+    /** Requests that extents of a disk be cached. Unknown disks and extents are ignored. Does not block. */
     public synchronized void want(ChunkId root, int[] extents) {
         Entry entry = disks.get(root);
         if (entry == null || closed) {
@@ -113,7 +116,7 @@ public final class SharedDisks implements AutoCloseable {
         fillLater(entry);
     }
 
-    /** Bytes of all disks that are in memory. */
+    /** Returns the total size of the cached extents in bytes. */
     public synchronized long filledBytes() {
         return filledBytes;
     }
@@ -131,17 +134,17 @@ public final class SharedDisks implements AutoCloseable {
                 entry.disk.fill(extent, chunks);
             }
         } catch (IOException | RuntimeException e) {
-            LOG.warn("a shared disk gets no more of its bytes: {}", e.toString());
+            LOG.warn("cannot add more data to a disk's shared memory cache: {}", e.toString());
         }
     }
 
-    /** Takes the next extent to bring, -1 if there is none, or no memory left for it. */
+    /** Takes the next extent to cache. Returns -1 if there is none or the memory limit is reached. */
     private synchronized int next(Entry entry) {
         int extent = entry.wanted.nextSetBit(0);
         if (extent >= 0 && filledBytes + entry.disk.length(extent) > limitBytes) {
             if (!limitTold) {
                 limitTold = true;
-                LOG.info("disks share no more than {} MiB of memory", limitBytes >> 20);
+                LOG.info("the shared memory cache for disks has reached its limit of {} MiB", limitBytes >> 20);
             }
             entry.wanted.clear();
             extent = -1;
@@ -164,11 +167,11 @@ public final class SharedDisks implements AutoCloseable {
         try {
             entry.disk.close();
         } catch (IOException e) {
-            LOG.warn("a shared disk could not be removed: {}", e.getMessage());
+            LOG.warn("cannot remove a disk's shared memory cache: {}", e.getMessage());
         }
     }
 
-    /** Ends sharing, and the reading of chunks for it. Readers keep what they have mapped. */
+    /** Stops filling the cache and deletes its files. Existing mappings stay valid. */
     @Override
     public void close() {
         synchronized (this) {
@@ -182,7 +185,9 @@ public final class SharedDisks implements AutoCloseable {
         filler.shutdown();
         try {
             if (!filler.awaitTermination(END_TIMEOUT_S, TimeUnit.SECONDS)) {
-                LOG.warn("a chunk is still being read after {} s", END_TIMEOUT_S);
+                LOG.warn(
+                        "the shared memory cache for disks is closing, but a chunk read has not finished after {} s",
+                        END_TIMEOUT_S);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

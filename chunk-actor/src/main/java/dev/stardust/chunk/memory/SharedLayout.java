@@ -7,12 +7,13 @@ import java.nio.ByteOrder;
 import java.nio.file.Path;
 
 /**
- * The file of a shared disk, {@code ROOT.disk}: a page of header, a bit for each extent that is there, the disk's bytes. It is
- * in memory and goes with it; {@code docs/formats.md}.
+ * The layout of a disk's shared memory cache file, {@code ROOT.disk}: a header page, a bitmap of the cached extents,
+ * and the disk's bytes. The file is on an in-memory file system and does not survive a reboot; see {@code
+ * docs/formats.md}.
  *
  * @param root the id of the disk's manifest
- * @param sizeBytes of the disk
- * @param extents how many pieces it has
+ * @param sizeBytes the disk's size
+ * @param extents the number of extents
  */
 record SharedLayout(ChunkId root, long sizeBytes, long extents) {
     static final int HEADER_BYTES = 24 + ChunkId.BYTES;
@@ -23,12 +24,12 @@ record SharedLayout(ChunkId root, long sizeBytes, long extents) {
         return folder.resolve(root + ".disk");
     }
 
-    /** Where the bits are that tell which extents are there. */
+    /** Returns the file offset of the bitmap of cached extents. */
     long presentAt() {
         return MappedMemory.PAGE_SIZE;
     }
 
-    /** Where the disk's first byte is. */
+    /** Returns the file offset of the disk's first byte. */
     long dataAt() {
         return presentAt() + pages(SharedBits.bytes(extents));
     }
@@ -41,7 +42,7 @@ record SharedLayout(ChunkId root, long sizeBytes, long extents) {
         return (bytes + MappedMemory.PAGE_SIZE - 1) / MappedMemory.PAGE_SIZE * MappedMemory.PAGE_SIZE;
     }
 
-    /** What the file begins with, in a direct buffer. */
+    /** Returns the file header in a direct buffer. */
     ByteBuffer header() {
         ByteBuffer header = ByteBuffer.allocateDirect(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         header.putLong(0, MAGIC).putLong(8, sizeBytes).putLong(16, extents);

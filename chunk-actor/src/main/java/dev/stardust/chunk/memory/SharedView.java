@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import java.util.Optional;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A shared disk as its readers have it, mapped. */
+/**
+ * A worker's read-only mapping of one disk's shared memory cache, which holds decompressed extents for all VMs on the
+ * host.
+ */
 public final class SharedView implements AutoCloseable {
     private final SharedLayout layout;
     private final MappedMemory memory;
@@ -23,11 +26,11 @@ public final class SharedView implements AutoCloseable {
     }
 
     /**
-     * Maps the disk with that manifest; empty if this host does not share it.
+     * Maps the cache of the disk with manifest {@code root}. Returns empty if this host has no cache for it.
      *
-     * @param sizeBytes of the disk
-     * @param extents how many pieces it has
-     * @throws IOException when what is there is not that disk
+     * @param sizeBytes the disk's size
+     * @param extents the number of extents
+     * @throws IOException if the file does not match that disk
      */
     public static Optional<SharedView> open(Path folder, ChunkId root, long sizeBytes, long extents)
             throws IOException {
@@ -51,18 +54,22 @@ public final class SharedView implements AutoCloseable {
     }
 
     private static IOException notThat(Path path) {
-        return new IOException(path + " is not the shared disk that its name says");
+        return new IOException(
+                path + " is not the shared memory cache of the expected disk: its size or header differs");
     }
 
-    /** Whether an extent is there. */
+    /** Returns whether an extent is cached. */
     public boolean has(int extent) {
         return present.get(extent);
     }
 
-    /** Where a byte of the disk is; to be read only if its extent is there, and before this is closed. */
+    /**
+     * Returns the address of a byte of the disk. Read it only if its extent is cached, and only until {@link #close}.
+     */
     public long address(long offset) {
         if (offset < 0 || offset >= layout.sizeBytes()) {
-            throw new IndexOutOfBoundsException("byte " + offset + " of " + layout.sizeBytes());
+            throw new IndexOutOfBoundsException(
+                    "offset " + offset + " is outside the disk of " + layout.sizeBytes() + " bytes");
         }
         return memory.address() + layout.dataAt() + offset;
     }

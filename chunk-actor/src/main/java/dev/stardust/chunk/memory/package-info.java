@@ -1,2 +1,4 @@
-/** Disks in memory, once for all who read them on a host. */
+/**
+ * The shared memory cache for disks: VMs on one host that use the same image share one decompressed copy of its data.
+ */
 package dev.stardust.chunk.memory;

@@ -22,8 +22,9 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 
 /**
- * What requests to one repository are authorized by: a login itself, or a token that is given for it, or to anybody. Which token
- * is asked for is our choice; of what the registry says only the address and the service are taken.
+ * Provides the Authorization header for one image repository: basic credentials, or a bearer token obtained with a
+ * login or anonymously. The client chooses the token's scope, and takes only the token server's URL and the service
+ * name from the registry's challenge.
  */
 final class Authorization {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -43,9 +44,9 @@ final class Authorization {
     private volatile String withheldFrom;
 
     /**
-     * One that has nothing to show yet.
+     * Creates an authorization without a header yet.
      *
-     * @param login null for none
+     * @param login null for anonymous access
      * @param actions {@code pull}, or {@code pull,push}
      */
     Authorization(Http http, Source source, Login login, String actions) {
@@ -78,18 +79,18 @@ final class Authorization {
         return login;
     }
 
-    /** A host that wanted the login and did not get it, or null. */
+    /** Returns the token server that did not receive the login because it is in another domain, or null. */
     String withheldFrom() {
         return withheldFrom;
     }
 
     /**
-     * Gets what the registry wants to see.
+     * Obtains credentials after a 401 response.
      *
      * @param at the URL that was refused
-     * @param refused what it was shown; if that has been renewed meanwhile, nothing is to be done
-     * @param challenges the values of its {@code WWW-Authenticate}
-     * @return whether there is something new to show
+     * @param refused the rejected header; if another thread has already replaced it, nothing is requested
+     * @param challenges the response's {@code WWW-Authenticate} values
+     * @return whether there is a new header to retry with
      */
     synchronized boolean renew(URI at, String refused, List<String> challenges) throws IOException {
         if (header != null && !header.equals(refused)) {
@@ -138,18 +139,17 @@ final class Authorization {
         } catch (ConnectException | UnknownHostException | SocketTimeoutException | SSLException e) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
-                    "the registry " + source.host() + " wants a token of " + realm.getHost()
-                            + ", which does not answer (" + e.getMessage() + "): try again later",
+                    "the registry " + source.host() + " requires a token from " + realm.getHost()
+                            + ", which does not respond (" + e.getMessage() + "): try again later",
                     e);
         }
         if (status != HttpURLConnection.HTTP_OK) {
-            throw RegistryClient.failure(
-                    source, this, status, Http.error(response), "a token of " + realm.getHost() + " for it");
+            throw RegistryClient.failure(source, this, status, Http.error(response), "a token from " + realm.getHost());
         }
         JsonNode answer = JSON.readTree(Http.bytes(response));
         String token = answer.path("token").asText(answer.path("access_token").asText());
         if (!TOKEN.matcher(token).matches()) {
-            throw new IOException(realm.getHost() + " gave no token for " + source);
+            throw new IOException(realm.getHost() + " returned no valid access token for " + source);
         }
         return token;
     }

@@ -7,9 +7,9 @@ import java.security.MessageDigest;
 import java.util.regex.Pattern;
 
 /**
- * Bytes of a registry.
+ * Identifies a blob, such as a layer, in an image registry by digest and size.
  *
- * @param digest {@code sha256:} and 64 digits of hex
+ * @param digest {@code sha256:} and 64 hex digits
  */
 record Blob(String digest, long size) {
     private static final String SHA256 = "sha256:";
@@ -21,18 +21,19 @@ record Blob(String digest, long size) {
         }
     }
 
-    /** What a descriptor leads to. */
+    /** Parses an OCI descriptor. */
     static Blob of(JsonNode descriptor) throws BadArchiveException {
         String digest = descriptor.path("digest").asText();
         JsonNode size = descriptor.path("size");
         if (!DIGEST.matcher(digest).matches() || !size.canConvertToLong() || size.asLong() < 0) {
-            throw new BadArchiveException("it names something by the digest '" + Reference.printable(digest)
-                    + "' and the size " + Reference.printable(size.toString()) + ": SHA-256 and bytes are known only");
+            throw new BadArchiveException("the image has an invalid descriptor (digest '" + Reference.printable(digest)
+                    + "', size " + Reference.printable(size.toString())
+                    + "): it must have a SHA-256 digest and a size in bytes");
         }
         return new Blob(digest, size.asLong());
     }
 
-    /** The digest of what was read or written by that. */
+    /** Completes a SHA-256 and formats it as an OCI digest. */
     static String digest(MessageDigest sha256) {
         return SHA256 + Sha256.end(sha256);
     }

@@ -13,7 +13,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** Single requests. {@code HttpURLConnection} since it alone limits how long each read may take. */
+/**
+ * Sends single HTTP requests to an image registry. It uses {@code HttpURLConnection}, the only JDK client with a
+ * timeout for each read.
+ */
 final class Http {
     private static final int CONNECT_MS = 10_000;
     private static final int READ_MS = 60_000;
@@ -86,22 +89,22 @@ final class Http {
         try {
             return http.getResponseCode();
         } catch (HttpRetryException e) {
-            return e.responseCode(); // Something long was sent, and would have to be sent again.
+            return e.responseCode(); // The JDK would have to resend a streamed body.
         }
     }
 
-    /** Reads a short answer whole. */
+    /** Reads a small response body completely. */
     static byte[] bytes(HttpURLConnection http) throws IOException {
         try (InputStream in = http.getInputStream()) {
             byte[] bytes = in.readNBytes(MAX_JSON_BYTES + 1);
             if (bytes.length > MAX_JSON_BYTES) {
-                throw new IOException("a description of more than " + MAX_JSON_BYTES + " bytes");
+                throw new IOException("the registry's response exceeds the limit of " + MAX_JSON_BYTES + " bytes");
             }
             return bytes;
         }
     }
 
-    /** What an answer says that went wrong; the connection is free for the next request then. */
+    /** Reads an error response's body, which frees the connection for reuse. */
     static String error(HttpURLConnection http) {
         try (InputStream in = http.getErrorStream()) {
             return in == null ? "" : new String(in.readNBytes(MAX_ERROR_BYTES), StandardCharsets.UTF_8);

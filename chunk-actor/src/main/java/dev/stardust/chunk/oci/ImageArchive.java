@@ -11,7 +11,7 @@ import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
-/** An image in a file, as {@code docker save} writes it. */
+/** Exports an ext4 image as a container image archive in the format of {@code docker save}. */
 public final class ImageArchive {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String LAYER = "layer.tar";
@@ -19,12 +19,12 @@ public final class ImageArchive {
     private ImageArchive() {}
 
     /**
-     * Writes one.
+     * Writes the archive.
      *
-     * @param ext4 its files
-     * @param run as of an {@link ImagePush}
-     * @param name what it is called, with a tag
-     * @param folder takes what is in between
+     * @param ext4 the file system to export
+     * @param run the run configuration, as for {@link ImagePush}
+     * @param name the image's name and tag
+     * @param folder a directory for temporary files
      */
     public static void write(Path ext4, JsonNode run, String name, Path folder, Path file) throws IOException {
         PackedImage image = PackedImage.of(ext4, run, folder);

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** Brings an image to a registry: an ext4 as the one layer of an OCI image. */
+/** Pushes an ext4 image to an image registry, as an OCI image with one layer. */
 public final class ImagePush {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
@@ -20,11 +20,11 @@ public final class ImagePush {
     private final PackedImage image;
 
     /**
-     * Packs it.
+     * Packs the image.
      *
      * @param ext4 the file system
-     * @param run what a container of it is to run, as the part {@code config} of an image's configuration
-     * @param folder takes what is in between
+     * @param run the run configuration: the {@code config} object of an image's configuration
+     * @param folder a directory for temporary files
      */
     public ImagePush(Path ext4, JsonNode run, Path folder) throws IOException {
         this.folder = folder;
@@ -32,10 +32,10 @@ public final class ImagePush {
     }
 
     /**
-     * Sends what the registry lacks.
+     * Uploads the manifest and the blobs that the registry lacks.
      *
-     * @param login null for none
-     * @return the digest of the image's manifest, and how many bytes were sent
+     * @param login null for anonymous access
+     * @return the manifest's digest and the number of bytes sent
      */
     public Pushed to(Source source, String tag, Login login) throws IOException {
         return to(source, tag, login, HttpAccess.ofProcess());
@@ -58,12 +58,12 @@ public final class ImagePush {
                 Map.of("Content-Type", MANIFEST),
                 Files.write(folder.resolve("manifest.json"), manifest));
         if (Http.status(answer) != HttpURLConnection.HTTP_CREATED) {
-            throw registry.failure(answer, "room for the tag " + tag);
+            throw registry.failure(answer, "the upload of tag " + tag);
         }
         return new Pushed(Blob.of(manifest).digest(), sent);
     }
 
-    /** What came of it. */
+    /** The result of a push. */
     public record Pushed(String digest, long sentBytes) {}
 
     private static long send(RegistryClient registry, Blob blob, Path file) throws IOException {

@@ -20,31 +20,31 @@ import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
 /**
- * Layers that were fetched, so that none is fetched twice: in a folder, each under the SHA-256 that it has; what is not whole ends
- * in {@code .part} and is gone on with. What nobody has used for longest goes first.
+ * A directory that caches downloaded container image layers by SHA-256. An incomplete download ends in {@code .part}
+ * and is resumed. The least recently used layers are evicted first.
  */
 public final class LayerCache {
     private static final String PART = ".part";
     private static final long MAX_BYTES = 4L << 30;
     private static final long PATIENCE_MS = TimeUnit.DAYS.toMillis(1);
 
-    /** Of what is free, so that a small disk is not filled with what could be fetched again. */
+    /** The cache keeps at most the free space divided by this, so that it does not fill a small disk. */
     private static final int SHARE = 10;
 
     private final Path folder;
     private final Set<String> busy = new HashSet<>();
 
-    /** Layers in a folder, which need not be there. */
+    /** Creates a cache in a directory, which need not exist yet. */
     public LayerCache(Path folder) {
         this.folder = folder;
     }
 
     /**
-     * Gives a layer, fetched if it is not here.
+     * Provides a layer, and downloads it if it is not cached.
      *
-     * @param registries those that may have it, best first
-     * @param to becomes a name of its file
-     * @param added is told of bytes that are here
+     * @param registries the registries to try, in order
+     * @param to becomes a hard link to the layer's file
+     * @param added receives progress in bytes
      */
     void get(Blob blob, List<RegistryClient> registries, Path to, LongConsumer added) throws IOException {
         begin(blob.hex());
@@ -96,7 +96,7 @@ public final class LayerCache {
         added.accept(resumed);
         download(blob, registries, part, added);
         if (resumed > 0 && !isWhole(part, blob)) {
-            // What an earlier attempt left may have been damaged since.
+            // The partial file of an earlier attempt may have been damaged.
             Files.delete(part);
             added.accept(-blob.size());
             download(blob, registries, part, added);
@@ -104,7 +104,7 @@ public final class LayerCache {
         if (!isWhole(part, blob)) {
             Files.delete(part);
             throw new BadArchiveException(
-                    "the registry sent something else for the layer " + blob.digest() + ": its SHA-256 is wrong");
+                    "the registry sent corrupt data for the layer " + blob.digest() + ": its SHA-256 is wrong");
         }
         Files.move(part, whole, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
@@ -126,7 +126,7 @@ public final class LayerCache {
         }
     }
 
-    /** How many bytes of these are not here. */
+    /** Returns the bytes of these blobs that still have to be downloaded. */
     long missing(List<Blob> blobs) throws IOException {
         long bytes = 0;
         for (Blob blob : blobs) {
@@ -137,7 +137,7 @@ public final class LayerCache {
         return bytes;
     }
 
-    /** Whether there is no room for so many bytes more. */
+    /** Returns whether the disk lacks space for this many more bytes. */
     boolean lacks(long bytes) throws IOException {
         return Room.missing(Files.createDirectories(folder), bytes) > 0;
     }
@@ -146,7 +146,7 @@ public final class LayerCache {
         return Files.getFileStore(Files.createDirectories(folder)).getUsableSpace();
     }
 
-    /** Removes what is too much. */
+    /** Evicts layers until the cache is within its limit. */
     public synchronized void trim() throws IOException {
         trim(Math.min(MAX_BYTES, freeBytes() / SHARE));
     }
@@ -159,7 +159,7 @@ public final class LayerCache {
         record Aged(Path file, long usedMs, long bytes) {}
         List<Aged> newest = new ArrayList<>();
         for (Path file : files) {
-            // What broke off is likely to be gone on with soon.
+            // Keep recent partial downloads, which are likely to be resumed.
             boolean fresh = file.toString().endsWith(PART)
                     && Files.getLastModifiedTime(file).toMillis() > System.currentTimeMillis() - PATIENCE_MS;
             if (!fresh && !busy.contains(file.getFileName().toString().replace(PART, ""))) {

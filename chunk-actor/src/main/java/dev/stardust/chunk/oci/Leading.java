@@ -12,13 +12,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Where a registry or a web server may lead whoever asks it, by redirects, by where it has logins checked and by where it takes
- * uploads: never from TLS to none, and no further inside than it is itself, since its node may reach what the registry may not.
+ * The redirect policy for image registries and web servers, which prevents server-side request forgery. It applies to
+ * redirects, token server URLs and upload URLs. A server may not downgrade from HTTPS to HTTP, or point to a more
+ * private network than its own, because the node can reach addresses that the server cannot.
  */
 public final class Leading {
     private static final Pattern NUMBERS = Pattern.compile("[0-9.]+|\\[.*]");
 
-    /** Below these everybody can have a domain. */
+    /** Public suffixes such as co.uk, under which anyone can register a domain. */
     private static final Pattern PUBLIC = Pattern.compile("(com?|org?|net?|ac|gov?|edu?|gob)\\.[a-z]{2}");
 
     private static final int LOOPBACK = 2;
@@ -27,10 +28,10 @@ public final class Leading {
     private Leading() {}
 
     /**
-     * The address that a server names at another.
+     * Resolves a location that a server returned, and checks it against the policy.
      *
-     * @param asked the address that its user gave
-     * @throws ClusterException REFUSED where it may not lead
+     * @param asked the URL that the user gave
+     * @throws ClusterException REFUSED if the policy forbids the location
      */
     public static URI follow(String server, URI asked, URI from, String to) throws IOException {
         return follow(server, asked, from, to, Proxies.NONE);
@@ -42,12 +43,12 @@ public final class Leading {
         try {
             target = from.resolve(to);
         } catch (IllegalArgumentException e) {
-            throw refused(server, to, "which is no address");
+            throw refused(server, to, "which is not a valid URL");
         }
         boolean safe = "https".equalsIgnoreCase(target.getScheme())
                 || ("http".equalsIgnoreCase(asked.getScheme()) && "http".equalsIgnoreCase(target.getScheme()));
         if (!safe || target.getHost() == null || target.getUserInfo() != null) {
-            throw refused(server, to, "and only HTTPS is followed");
+            throw refused(server, to, "but only HTTPS URLs with a host and without credentials are followed");
         }
         String own = asked.getHost();
         if (!target.getHost().equalsIgnoreCase(own)) {
@@ -57,7 +58,11 @@ public final class Leading {
             }
             for (int depth : depths(target, proxies)) {
                 if (!mayLead(deepest, depth)) {
-                    throw refused(server, to, "an address of this network or machine that it has no business with");
+                    throw refused(
+                            server,
+                            to,
+                            "which is an internal address (private, loopback or link-local) that this server is not"
+                                    + " allowed to redirect to");
                 }
             }
         }
@@ -75,18 +80,19 @@ public final class Leading {
     }
 
     private static ClusterException refused(String server, String to, String why) {
-        return new ClusterException(ErrorCode.REFUSED, server + " leads to " + Reference.printable(to) + ", " + why);
+        return new ClusterException(
+                ErrorCode.REFUSED, server + " redirects to " + Reference.printable(to) + ", " + why);
     }
 
     static boolean mayLead(int from, int to) {
         return to <= from && to != NEVER;
     }
 
-    /** How far inside an address lies: 0 for the internet, 1 for a private network, 2 for this machine. */
+    /** Returns how private an address is: 0 for the internet, 1 for a private network, 2 for this host. */
     static int depth(InetAddress address) {
         byte[] bytes = address.getAddress();
         if (address.isLinkLocalAddress() || address.isMulticastAddress()) {
-            return NEVER; // Where machines find the secrets that their cloud has for them.
+            return NEVER; // Cloud metadata services, which hand out credentials, use link-local addresses.
         }
         if (address.isLoopbackAddress() || address.isAnyLocalAddress()) {
             return LOOPBACK;
@@ -97,8 +103,8 @@ public final class Leading {
     }
 
     /**
-     * Whether a login for a registry may be shown to a host: to itself, and to its neighbours in the same domain, as
-     * auth.docker.io is of registry-1.docker.io.
+     * Returns whether a registry's login may be sent to a host: only to the registry itself and to hosts in the same
+     * domain, such as auth.docker.io for registry-1.docker.io.
      */
     static boolean mayHaveLogin(String registry, String host) {
         if (host.equalsIgnoreCase(registry)) {

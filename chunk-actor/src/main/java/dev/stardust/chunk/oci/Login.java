@@ -4,17 +4,17 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
 /**
- * What a user has to show to a registry. It is kept as long as a request takes, and nowhere written.
+ * A user's credentials for an image registry. They are held only for the duration of a request and are never stored.
  *
- * @param password null with a token
- * @param identityToken what docker was given for the password, or null
+ * @param password null if there is an identity token
+ * @param identityToken the token that docker received in exchange for the password, or null
  */
 public record Login(String user, String password, String identityToken) {
     String basic() {
         return "Basic " + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Without what is secret: this may get into a log. */
+    /** Omits the secrets, because the result may be logged. */
     @Override
     public String toString() {
         return "login of " + user;

@@ -15,10 +15,10 @@ import java.security.MessageDigest;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * An ext4 as an image of a container: its files in one layer.
+ * An ext4 image converted to a container image with a single layer.
  *
- * @param layer a tar, packed by gzip
- * @param blob what that is to others
+ * @param layer the layer, a gzipped tar
+ * @param blob the layer's digest and size
  * @param config the image's configuration
  */
 record PackedImage(Path layer, Blob blob, byte[] config) {
@@ -26,10 +26,10 @@ record PackedImage(Path layer, Blob blob, byte[] config) {
     private static final int BUFFER_BYTES = 1 << 16;
 
     /**
-     * Makes it.
+     * Converts a file system.
      *
-     * @param run what a container of it is to run, as the part {@code config} of an image's configuration
-     * @param folder takes what is in between
+     * @param run the run configuration: the {@code config} object of an image's configuration
+     * @param folder a directory for temporary files
      */
     static PackedImage of(Path ext4, JsonNode run, Path folder) throws IOException {
         Path layer = folder.resolve("layer.tar.gz");

@@ -8,11 +8,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The name of an image in a registry, read as docker does: {@code [HOST[:PORT]/]REPOSITORY[:TAG][@DIGEST]}.
+ * A container image reference, parsed as Docker does: {@code [HOST[:PORT]/]REPOSITORY[:TAG][@DIGEST]}.
  *
- * @param registry host, with a port if there is one
- * @param tag null if there is a digest and no tag
- * @param digest {@code sha256:} and 64 digits, or null
+ * @param registry the host, with a port if there is one
+ * @param tag null if there is only a digest
+ * @param digest {@code sha256:} and 64 hex digits, or null
  */
 public record Reference(String registry, String repository, String tag, String digest) {
     static final String DOCKER = "docker.io";
@@ -29,10 +29,10 @@ public record Reference(String registry, String repository, String tag, String d
     private static final int HASH_DIGITS = 8;
 
     /**
-     * Reads a name.
+     * Parses a reference.
      *
-     * @param standard the registry of names that begin with none
-     * @throws ClusterException when it is none
+     * @param standard the default registry
+     * @throws ClusterException if the text is not a valid reference
      */
     public static Reference parse(String text, String standard) {
         Matcher m = NAME.matcher(text);
@@ -58,12 +58,12 @@ public record Reference(String registry, String repository, String tag, String d
         return new Reference(requireHost(host), path, tag, m.group(3));
     }
 
-    /** Whether a name says which registry it is of. */
+    /** Returns whether a reference includes a registry. */
     public static boolean hasRegistry(String text) {
         return registryIn(text) != null;
     }
 
-    /** What stands before the first slash is a registry if it cannot be a part of a repository's name, or is localhost. */
+    /** The first component is a registry if it is localhost, or contains a dot, a colon or an upper-case letter. */
     private static String registryIn(String path) {
         int slash = path.indexOf('/');
         String first = slash < 0 ? "" : path.substring(0, slash);
@@ -79,7 +79,7 @@ public record Reference(String registry, String repository, String tag, String d
         boolean fits = !port.matches("[0-9]{1,5}") || text.indexOf(':') < 0 || Integer.parseInt(port) <= MAX_PORT;
         if (!HOST.matcher(text).matches() || !fits) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "a registry is HOST or HOST:PORT, not '" + printable(text) + "'");
+                    ErrorCode.USAGE, "invalid registry '" + printable(text) + "': use HOST or HOST:PORT");
         }
         return text;
     }
@@ -87,15 +87,16 @@ public record Reference(String registry, String repository, String tag, String d
     private static ClusterException none(String text) {
         return new ClusterException(
                 ErrorCode.USAGE,
-                "'" + printable(text) + "' is no name of an image: it is [HOST[:PORT]/]NAME[:TAG][@sha256:DIGEST], NAME"
-                        + " in lower case");
+                "'" + printable(text)
+                        + "' is not a valid image name: use [HOST[:PORT]/]NAME[:TAG][@sha256:DIGEST], with NAME in"
+                        + " lower case");
     }
 
     static String printable(String text) {
         return text.substring(0, Math.min(text.length(), 200)).replaceAll("\\p{Cntrl}", "?");
     }
 
-    /** What to ask a registry for. */
+    /** Returns the digest if there is one, and otherwise the tag. */
     String version() {
         return digest != null ? digest : tag;
     }
@@ -118,7 +119,7 @@ public record Reference(String registry, String repository, String tag, String d
         return name.substring(0, MAX_IMAGE_NAME - HASH_DIGITS - 1).replaceAll("-$", "") + "-" + hash;
     }
 
-    /** The whole name, which {@link #parse} reads again as the same whatever the standard is. */
+    /** Returns the fully qualified reference, which {@link #parse} reads identically with any default registry. */
     @Override
     public String toString() {
         return registry + "/" + repository + (tag == null ? "" : ":" + tag) + (digest == null ? "" : "@" + digest);

@@ -7,11 +7,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Where a node looks for images, as its settings say. */
+/** A node's image registry settings: the default registry, the mirrors, and the hosts that use plain HTTP. */
 public final class Registries {
     private static final String PLAIN = "http://";
 
-    /** Of names that say none, or null. */
+    /** The default registry, or null. */
     private final String standard;
 
     private final List<Mirror> mirrors = new ArrayList<>();
@@ -22,10 +22,11 @@ public final class Registries {
     private record Mirror(String of, String host) {}
 
     /**
-     * Reads the settings.
+     * Parses the settings.
      *
-     * @param standard {@code [http://]HOST[:PORT]}, or empty for none
-     * @param mirrors {@code [REGISTRY=][http://]HOST[:PORT]}, with commas between them, or empty; of docker.io if none is named
+     * @param standard the default registry as {@code [http://]HOST[:PORT]}, or empty for none
+     * @param mirrors comma-separated {@code [REGISTRY=][http://]HOST[:PORT]}, or empty; REGISTRY defaults to
+     *     docker.io
      */
     public Registries(String standard, String mirrors) {
         this.standard = standard.isEmpty() ? null : host(standard);
@@ -46,20 +47,20 @@ public final class Registries {
         return host;
     }
 
-    /** Whether it is known where an image of that name would come from, without docker's habits. */
+    /** Returns whether the name or the settings specify a registry, without Docker's fallback to docker.io. */
     public boolean tell(String name) {
         return standard != null || Reference.hasRegistry(name);
     }
 
-    /** Which image a name means. */
+    /** Parses an image name, using the default registry. */
     public Reference reference(String name) {
         return Reference.parse(name, standard == null ? Reference.DOCKER : standard);
     }
 
     /**
-     * Where to look for it, mirrors first.
+     * Returns the sources to try for an image, mirrors first.
      *
-     * @param plainHttp whether its own registry speaks HTTP without TLS, whatever the settings say
+     * @param plainHttp whether to use plain HTTP for the image's own registry, regardless of the settings
      */
     public List<Source> sources(Reference image, boolean plainHttp) {
         List<Source> sources = new ArrayList<>();
@@ -72,11 +73,14 @@ public final class Registries {
         return sources;
     }
 
-    /** Its own registry, which alone takes images. */
+    /** Returns the image's own registry. Pushes go only there, never to a mirror. */
     public Source home(Reference image, boolean plainHttp) {
         boolean isPlain = plainHttp || plain.contains(image.registry());
         if (isPlain && image.registry().equals(Reference.DOCKER)) {
-            throw new ClusterException(ErrorCode.REFUSED, "docker.io speaks HTTPS: leave plain HTTP out");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "docker.io supports only HTTPS: remove --plain-http, or the http:// prefix in the registry"
+                            + " settings");
         }
         return new Source(image.registry(), image.repository(), isPlain);
     }

@@ -36,7 +36,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import javax.net.ssl.SSLException;
 
-/** Asks a registry about one repository. Several threads may ask at once. */
+/**
+ * An OCI distribution client for one repository of an image registry. It handles authentication, redirects, retries and
+ * resumed downloads. Thread safe.
+ */
 final class RegistryClient {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_REDIRECTS = 5;
@@ -45,7 +48,7 @@ final class RegistryClient {
     private static final int PIECE_BYTES = 1 << 16;
     private static final int MAX_TAGS_TOLD = 10;
 
-    /** What a download must get on within a minute: slower is taken for a registry that holds its callers up. */
+    /** The minimum progress of a download per minute. A slower download counts as stalled. */
     private static final long LEAST_BYTES = 1 << 16;
 
     private static final int HTTP_TOO_MANY = 429;
@@ -59,10 +62,10 @@ final class RegistryClient {
     private final Map<String, Authorization> redirected = new ConcurrentHashMap<>();
 
     /**
-     * A client that has asked nothing yet.
+     * Creates a client.
      *
-     * @param login null for none
-     * @param actions what is to be done: {@code pull}, or {@code pull,push}
+     * @param login null for anonymous access
+     * @param actions {@code pull}, or {@code pull,push}
      */
     RegistryClient(Source source, Login login, String actions, HttpAccess access) {
         this.source = source;
@@ -75,11 +78,11 @@ final class RegistryClient {
     }
 
     /**
-     * Asks, with authorization once that is wanted, and again after a while when there are too many requests.
+     * Sends a request. Authenticates when challenged, follows redirects, and retries with a delay when rate-limited.
      *
      * @param body null for none
-     * @return the answer, whatever its status
-     * @throws ClusterException when nobody answers, with what to do
+     * @return the response, with any status
+     * @throws ClusterException if the registry is unreachable
      */
     HttpURLConnection ask(String method, URI address, Map<String, String> headers, Path body) throws IOException {
         URI at = address;
@@ -103,7 +106,9 @@ final class RegistryClient {
             } catch (IOException e) {
                 if (++tries > TRIES) {
                     throw new ClusterException(
-                            ErrorCode.TIMEOUT, "the registry " + source.host() + " broke off: " + e.getMessage(), e);
+                            ErrorCode.TIMEOUT,
+                            "the connection to the registry " + source.host() + " was interrupted: " + e.getMessage(),
+                            e);
                 }
                 continue;
             }
@@ -115,7 +120,8 @@ final class RegistryClient {
                 }
             } else if (status / 100 == 3 && location != null && body == null) {
                 if (++redirects > MAX_REDIRECTS) {
-                    throw new IOException("the registry " + source.host() + " leads in circles");
+                    throw new IOException(
+                            "the registry " + source.host() + " redirected more than " + MAX_REDIRECTS + " times");
                 }
                 at = requests.follow(at, location);
             } else if ((status == HTTP_TOO_MANY || status == HttpURLConnection.HTTP_UNAVAILABLE) && tries < TRIES) {
@@ -157,7 +163,7 @@ final class RegistryClient {
 
     private ClusterException unreachable(URI at, IOException e) {
         String why = e instanceof UnknownHostException
-                ? "its name is unknown here"
+                ? "its host name cannot be resolved"
                 : e instanceof SSLException && !source.plain() && isOwn(at) && !isTlsAlert(e)
                         ? "it does not answer with TLS (" + e.getMessage()
                                 + "). If it serves plain HTTP, use --plain-http"
@@ -177,8 +183,9 @@ final class RegistryClient {
         if (seconds > MAX_WAIT_S) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the registry " + source.host() + " takes no more requests for now: try again in " + seconds + " s"
-                            + (authorization.login() == null ? "; who is logged in may often ask more" : ""));
+                    "the registry " + source.host()
+                            + " is rate-limiting requests or temporarily unavailable: try again in " + seconds + " s"
+                            + (authorization.login() == null ? "; logged-in users often have a higher limit" : ""));
         }
         pause(seconds);
     }
@@ -208,7 +215,7 @@ final class RegistryClient {
         }
     }
 
-    /** A short answer, or null if there is none. */
+    /** Fetches a small resource, or returns null if it does not exist. */
     byte[] find(String rest, Map<String, String> headers) throws IOException {
         HttpURLConnection http = ask("GET", source.address(rest), headers, null);
         int status = Http.status(http);
@@ -222,7 +229,7 @@ final class RegistryClient {
         throw failure(http, rest);
     }
 
-    /** What went wrong, in words, with what to do. */
+    /** Builds the user's error for a failed request. */
     static ClusterException failure(Source source, Authorization by, int status, String body, String what) {
         String said = said(body);
         String host = source.host();
@@ -236,20 +243,23 @@ final class RegistryClient {
                                 + by.redirectedTo() + " and use the image's name there");
             }
             String why = by.withheldFrom() != null
-                    ? "the login was not shown to " + by.withheldFrom() + ", which is of another domain"
+                    ? "the login was not sent to the token server " + by.withheldFrom()
+                            + ", because it is in another domain"
                     : by.login() == null
-                            ? "log in with 'podman login " + host + "' or 'docker login " + host + "', if it is there"
-                            : "the login of " + by.login().user() + " is wrong or may not do this";
+                            ? "check that the repository exists, and log in with 'podman login " + host
+                                    + "' or 'docker login " + host + "'"
+                            : "the login of " + by.login().user() + " is wrong or lacks permission";
             return new ClusterException(
-                    ErrorCode.REFUSED, "the registry " + host + " refuses " + source.repository() + said + ": " + why);
+                    ErrorCode.REFUSED,
+                    "the registry " + host + " denies access to " + source.repository() + said + ": " + why);
         }
         return new ClusterException(
                 ErrorCode.REFUSED,
-                "the registry " + host + " answered " + status + said + " when asked for " + what + " of "
-                        + source.repository());
+                "the registry " + host + " returned HTTP " + status + said + " to the request for " + what
+                        + " in repository " + source.repository());
     }
 
-    /** The first error that a registry tells. */
+    /** Returns the first error message of a registry's response, in parentheses, or an empty string. */
     private static String said(String body) {
         try {
             String message =
@@ -264,7 +274,7 @@ final class RegistryClient {
         return failure(source, authorizationFor(addressOf(http)), Http.status(http), Http.error(http), what);
     }
 
-    /** That there is no such image, with what there is. */
+    /** Builds the error for a missing image, listing the available tags. */
     ClusterException missing(String version) throws IOException {
         byte[] list = find("tags/list", Map.of());
         List<String> tags = new ArrayList<>();
@@ -275,9 +285,9 @@ final class RegistryClient {
         return new ClusterException(
                 ErrorCode.NOT_FOUND,
                 tags.isEmpty()
-                        ? "the registry " + source.host() + " has no " + source.repository()
-                        : "the registry " + source.host() + " has no " + version + " of " + source.repository()
-                                + ", but " + there + (tags.size() > MAX_TAGS_TOLD ? " and others" : ""));
+                        ? "the registry " + source.host() + " has no repository " + source.repository()
+                        : "the registry " + source.host() + " has no version " + version + " of " + source.repository()
+                                + "; available tags: " + there + (tags.size() > MAX_TAGS_TOLD ? " and others" : ""));
     }
 
     /** Whether it has a blob. */
@@ -287,9 +297,9 @@ final class RegistryClient {
     }
 
     /**
-     * Appends to a file what it lacks of a blob, however often the registry breaks off on the way.
+     * Downloads the rest of a blob into a partial file, resuming after interruptions.
      *
-     * @param added is told of bytes that came, and of those that were for nothing as a negative number
+     * @param added receives the bytes downloaded, and negative numbers for discarded bytes
      */
     void download(Blob blob, Path part, LongConsumer added) throws IOException {
         for (int failures = 0; size(part) < blob.size(); ) {
@@ -308,9 +318,9 @@ final class RegistryClient {
             if (size(part) < blob.size() && failures >= TRIES) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
-                        "the registry " + source.host() + " breaks off again and again at byte " + size(part) + " of "
-                                + blob.size() + " of a layer" + (why == null ? "" : " (" + why.getMessage() + ")")
-                                + ": try again, what came is kept",
+                        "a layer download from the registry " + source.host() + " keeps failing at byte " + size(part)
+                                + " of " + blob.size() + (why == null ? "" : " (" + why.getMessage() + ")")
+                                + ": try again to resume the download",
                         why);
             }
             if (failures > 0 && size(part) < blob.size()) {
@@ -360,7 +370,7 @@ final class RegistryClient {
         for (int n = in.read(piece); n >= 0; n = in.read(piece)) {
             if (n > blob.size() - at) {
                 throw new BadArchiveException(
-                        blob.digest() + " is longer than the " + blob.size() + " bytes it should have");
+                        blob.digest() + " is longer than its declared size of " + blob.size() + " bytes");
             }
             for (ByteBuffer bytes = ByteBuffer.wrap(piece, 0, n); bytes.hasRemaining(); ) {
                 out.write(bytes);
@@ -369,11 +379,12 @@ final class RegistryClient {
             added.accept(n);
             room.took(n);
             if (Thread.currentThread().isInterrupted()) {
-                throw new InterruptedIOException("another layer could not be fetched");
+                throw new InterruptedIOException(
+                        "the download was cancelled because another layer could not be fetched");
             }
             if (System.nanoTime() - since > TimeUnit.MINUTES.toNanos(1)) {
                 if (at - counted < LEAST_BYTES) {
-                    throw new IOException("less than " + LEAST_BYTES + " bytes in a minute");
+                    throw new IOException("received fewer than " + LEAST_BYTES + " bytes in a minute");
                 }
                 counted = at;
                 since = System.nanoTime();
@@ -381,18 +392,18 @@ final class RegistryClient {
         }
     }
 
-    /** Sends a blob that it does not have. */
+    /** Uploads a blob. */
     void upload(Blob blob, Path file) throws IOException {
         HttpURLConnection begun = ask("POST", source.address("blobs/uploads/"), Map.of(), null);
         String location = begun.getHeaderField("Location");
         if (Http.status(begun) != HttpURLConnection.HTTP_ACCEPTED || location == null) {
-            throw failure(begun, "room for a layer");
+            throw failure(begun, "a new layer upload");
         }
         URI to = requests.follow(addressOf(begun), location);
         URI whole = URI.create(to + (to.getRawQuery() == null ? "?" : "&") + "digest=" + blob.digest());
         HttpURLConnection sent = ask("PUT", whole, Map.of("Content-Type", "application/octet-stream"), file);
         if (Http.status(sent) != HttpURLConnection.HTTP_CREATED) {
-            throw failure(sent, "an upload");
+            throw failure(sent, "the upload of a layer");
         }
     }
 }

@@ -24,7 +24,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** An image in a registry, on its way into a folder as an OCI image layout. */
+/** Pulls a container image from an image registry into a directory, as an OCI image layout. */
 public final class RemoteImage {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int AT_ONCE = 4;
@@ -55,12 +55,12 @@ public final class RemoteImage {
     }
 
     /**
-     * Finds an image for our platform.
+     * Finds the image for linux/amd64.
      *
-     * @param sources where it may be: the first that has it is asked
-     * @param logins what to show there, by the source as text
-     * @param layout a folder for it
-     * @throws ClusterException when nobody has it, with what the last one said
+     * @param sources the sources to try, in order
+     * @param logins the credentials, keyed by {@link Source#toString}
+     * @param layout the directory for the image layout
+     * @throws ClusterException with the last source's error, if no source has the image
      */
     public static RemoteImage find(Reference reference, List<Source> sources, Map<String, Login> logins, Path layout)
             throws IOException {
@@ -100,13 +100,14 @@ public final class RemoteImage {
         if (found.path("schemaVersion").asInt() == 1) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    reference + " is there in docker's manifest v2 schema 1 only, which is given up since 2019: push it"
-                            + " again with a docker or podman of today");
+                    reference
+                            + " is available only as a Docker manifest v2 schema 1, which has been deprecated since 2019:"
+                            + " push it again with a current docker or podman");
         }
         manifest = new ImageChoice(reference.toString(), this::read).of(found).manifest();
     }
 
-    /** What a descriptor leads to, or null. */
+    /** Fetches the JSON that a descriptor references, or returns null if it is missing. */
     private JsonNode read(JsonNode descriptor) throws IOException {
         Blob blob = Blob.of(descriptor);
         String type = descriptor.path("mediaType").asText();
@@ -123,15 +124,17 @@ public final class RemoteImage {
 
     private void require(String digest, byte[] bytes) throws BadArchiveException {
         if (!Blob.of(bytes).digest().equals(digest)) {
-            throw new BadArchiveException("the registry "
-                    + registries.get(0).source().host() + " sent something else for " + digest + " of " + reference);
+            throw new BadArchiveException(
+                    "the registry " + registries.get(0).source().host() + " sent data that does not match the digest "
+                            + digest + " of " + reference);
         }
     }
 
     private JsonNode kept(byte[] bytes) throws IOException {
         readBytes += bytes.length;
         if (readBytes > Http.MAX_JSON_BYTES) {
-            throw new BadArchiveException(reference + " is described by more than " + Http.MAX_JSON_BYTES + " bytes");
+            throw new BadArchiveException("the manifests and configuration of " + reference + " exceed the limit of "
+                    + Http.MAX_JSON_BYTES + " bytes");
         }
         Blob blob = Blob.of(bytes);
         Files.write(blobs.resolve(blob.hex()), bytes);
@@ -140,18 +143,20 @@ public final class RemoteImage {
             json = JSON.readTree(bytes);
         } catch (IOException e) {
             throw new BadArchiveException(
-                    registries.get(0).source().host() + " is no registry: it sent no JSON for " + reference, e);
+                    registries.get(0).source().host() + " does not seem to be an image registry: its response for "
+                            + reference + " is not JSON",
+                    e);
         }
         read.put(json, blob);
         return json;
     }
 
-    /** The digest of its manifest, which tells it from all others. */
+    /** Returns the manifest's digest, which uniquely identifies the image. */
     public String digest() {
         return read.get(manifest).digest();
     }
 
-    /** Fetches its layers; the folder is an image layout of it then. */
+    /** Downloads the layers and completes the image layout. */
     public void fetch(LayerCache cache, Progress progress) throws IOException {
         Set<Blob> layers = new LinkedHashSet<>();
         long total = 0;
@@ -162,8 +167,8 @@ public final class RemoteImage {
             }
         }
         if (layers.size() > MAX_LAYERS || total > ArchiveImage.MAX_BYTES) {
-            throw new BadArchiveException(reference + " has " + layers.size() + " layers with " + total
-                    + " bytes: more than " + MAX_LAYERS + " or " + ArchiveImage.MAX_BYTES + " are refused");
+            throw new BadArchiveException(reference + " is too large: it has " + layers.size() + " layers and " + total
+                    + " bytes, but the limits are " + MAX_LAYERS + " layers and " + ArchiveImage.MAX_BYTES + " bytes");
         }
         long missing = cache.missing(List.copyOf(layers));
         if (cache.lacks(missing)) {

@@ -3,20 +3,20 @@ package dev.stardust.chunk.oci;
 import java.net.URI;
 
 /**
- * A repository of a registry, where an image is looked for.
+ * A repository in an image registry or mirror, from which images are pulled or to which they are pushed.
  *
- * @param host with a port if there is one
- * @param plain whether it speaks HTTP without TLS, as somebody has said
+ * @param host the host, with a port if there is one
+ * @param plain whether the user configured plain HTTP instead of HTTPS
  */
 public record Source(String host, String repository, boolean plain) {
-    /** Where requests about the repository go. */
+    /** Returns the API URL of a resource in the repository. */
     URI address(String rest) {
-        // Docker's registry has another name than its images.
+        // Docker Hub's API host differs from the host in its image names.
         String server = host.equals(Reference.DOCKER) ? "registry-1.docker.io" : host;
         return URI.create((plain ? "http://" : "https://") + server + "/v2/" + repository + "/" + rest);
     }
 
-    /** As files with logins name it. */
+    /** Returns HOST/REPOSITORY, the key that credential files use. */
     @Override
     public String toString() {
         return host + "/" + repository;

@@ -1,2 +1,2 @@
-/** Images in registries (OCI distribution-spec 1.1): their names, how they are fetched from there, and brought there. */
+/** The client for container image registries (OCI distribution-spec 1.1): image references, pulls and pushes. */
 package dev.stardust.chunk.oci;

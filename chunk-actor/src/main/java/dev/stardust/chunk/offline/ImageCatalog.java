@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** The records of a local store's images, a file each. What is put or removed is durable on return. Thread safe. */
+/** The catalog of a local store's images, with one JSON file per image. Changes are durable on return. Thread safe. */
 final class ImageCatalog {
     private static final String KIND = "stardust-image";
     private static final int VERSION = 1;
@@ -27,7 +27,11 @@ final class ImageCatalog {
         this.folder = DurableFolder.create(folder);
     }
 
-    /** All images, by name. @throws DamagedFileException when one record cannot be read: then it is not known what it needs */
+    /**
+     * Returns all images, sorted by name.
+     *
+     * @throws DamagedFileException if any record is unreadable, because that image's chunks would be unknown
+     */
     synchronized List<ImageRecord> all() throws IOException {
         List<ImageRecord> records = new ArrayList<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
@@ -66,7 +70,9 @@ final class ImageCatalog {
                 && image.manifest() != null
                 && ID.matcher(image.manifest()).matches();
         if (!sound) {
-            throw new DamagedFileException(file + " does not describe the image it is named after: was it renamed?");
+            throw new DamagedFileException(
+                    file + " is not a valid record of the image that it is named after: if the file was renamed,"
+                            + " restore its name");
         }
         return image;
     }

@@ -7,14 +7,14 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 
 /**
- * An image of a local store.
+ * The catalog entry of an image in a local store.
  *
- * @param name its name
+ * @param name the image's name
  * @param manifest the root id of its manifest, in hex
  * @param sizeBytes its size, holes included
- * @param sha256 SHA-256 of the whole image, in hex; empty if it was not asked for
- * @param kind what it is: {@link #DISK} or {@link #FILES}
- * @param origin what it was made of, or null if an older version made it
+ * @param sha256 the SHA-256 of the whole image, in hex; empty if not requested
+ * @param kind {@link #DISK} or {@link #FILES}
+ * @param origin its source; null if an older version imported it
  */
 public record ImageRecord(String name, String manifest, long sizeBytes, String sha256, String kind, Origin origin) {
     /** A disk. */
@@ -23,21 +23,21 @@ public record ImageRecord(String name, String manifest, long sizeBytes, String s
     /** A tree of files. */
     public static final String FILES = "files";
 
-    /** Records of before there were others are of disks. */
+    /** Records from versions without {@code kind} describe disks. */
     public ImageRecord {
         kind = kind == null ? DISK : kind;
     }
 
-    /** One that does not tell what it was made of. */
+    /** Creates a record without an origin. */
     public ImageRecord(String name, String manifest, long sizeBytes, String sha256, String kind) {
         this(name, manifest, sizeBytes, sha256, kind, null);
     }
 
     /**
-     * What an image was made of.
+     * The source from which an image was imported.
      *
-     * @param made when, as of ISO 8601
-     * @param steps in which that of a container was built, the oldest first
+     * @param made the import time, in ISO 8601
+     * @param steps a container image's build history, oldest first
      */
     public record Origin(String source, String made, List<BuildStep> steps) {
         static Origin now(String source, List<BuildStep> steps) {

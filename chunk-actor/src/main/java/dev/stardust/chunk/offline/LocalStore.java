@@ -34,8 +34,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Images in one folder: {@code chunks} holds what they are made of, every unique chunk once, {@code images} a record of
- * each. One process has it open at a time. What an import returned for is durable.
+ * A deduplicating store of images and volumes in one directory, used without a cluster. {@code chunks} holds each
+ * unique chunk once, and {@code images} holds one record per image. Only one process can open it at a time. A completed
+ * import is durable.
  */
 public final class LocalStore implements AutoCloseable {
     private static final int THREADS = Runtime.getRuntime().availableProcessors();
@@ -55,17 +56,17 @@ public final class LocalStore implements AutoCloseable {
     }
 
     /**
-     * Opens the store in {@code folder}, which is made when it is not there.
+     * Opens the store in {@code folder}, creating it if needed.
      *
-     * @throws IOException when another process has it open, or it cannot be read
+     * @throws IOException if another process has it open, or it cannot be read
      */
     public static LocalStore open(Path folder) throws IOException {
         return over(folder, ChunkStore::open);
     }
 
     /**
-     * Does in memory some of what a store does, so that classes and native libraries are loaded when one is opened: a tenth of
-     * a second, well spent beside what a short-lived process has to begin with.
+     * Preloads the classes and native libraries that opening a store needs. This takes about 0.1 s, which a short-lived
+     * process can overlap with its other start-up work.
      */
     public static void warmUp() {
         if (HostSystem.IS_LINUX) {
@@ -88,11 +89,11 @@ public final class LocalStore implements AutoCloseable {
         ChunkStore open(Path chunks) throws IOException;
     }
 
-    /** As {@link #open(Path)}, with chunks that are opened in a way of its own. */
+    /** Like {@link #open(Path)}, with a custom way to open the chunk store. */
     public static LocalStore over(Path folder, ChunksOpener opener) throws IOException {
         ImageCatalog catalog = new ImageCatalog(folder.resolve("images"));
         LocalStore store = new LocalStore(opener.open(folder.resolve("chunks")), catalog, folder);
-        DiskFile.removeLeftovers(store.temporary); // It is ours alone now.
+        DiskFile.removeLeftovers(store.temporary); // Safe, because this process now holds the store's lock.
         return store;
     }
 
@@ -109,8 +110,7 @@ public final class LocalStore implements AutoCloseable {
     /** An image. @throws NoSuchFileException when there is none of that name */
     public ImageRecord image(String name) throws IOException {
         return catalog.get(name)
-                .orElseThrow(() ->
-                        new NoSuchFileException(name, null, "there is no image of this name: see 'stardust image ls'"));
+                .orElseThrow(() -> new NoSuchFileException(name, null, "no such image: see 'stardust image ls'"));
     }
 
     /**
@@ -133,13 +133,16 @@ public final class LocalStore implements AutoCloseable {
     private void requireNew(String name) throws IOException {
         if (catalog.get(name).isPresent()) {
             throw new FileAlreadyExistsException(
-                    name, null, "there is an image of this name: give another by --name, or remove that one first");
+                    name,
+                    null,
+                    "an image with this name already exists: choose another name with --name, or remove the"
+                            + " existing image first");
         }
     }
 
     /**
-     * As {@link #importImage(String, DiskData, boolean, Progress)}, from a file: raw, or qcow2, a tar, an image of a container or a
-     * folder, of which a raw image is made in the store's folder first.
+     * Like {@link #importImage(String, DiskData, boolean, Progress)}, from a path. A source that is not a raw image,
+     * such as a qcow2 file, a tar, a container image or a directory, is first converted in the store's directory.
      */
     public ImportResult importFile(String name, Path file, boolean digest, Progress progress) throws IOException {
         try (TemporaryDirectory work = TemporaryDirectory.in(temporary, "import-");
@@ -159,9 +162,9 @@ public final class LocalStore implements AutoCloseable {
     }
 
     /**
-     * Imports the files of a folder, a tar or an image of a container under a name, each for itself; durable when this returns.
+     * Durably imports a directory, a tar or a container image as a file tree instead of a disk.
      *
-     * @throws FileAlreadyExistsException when there is an image of that name
+     * @throws FileAlreadyExistsException if an image with this name exists
      */
     public ImportResult importFiles(String name, Path source) throws IOException {
         requireNew(name);
@@ -182,16 +185,17 @@ public final class LocalStore implements AutoCloseable {
     /** The files of an image. @throws IOException when it is a disk */
     public TreeImage files(String name) throws IOException {
         if (!image(name).kind().equals(ImageRecord.FILES)) {
-            throw new IOException("image " + name + " is a disk and no tree of files: see 'stardust image export'");
+            throw new IOException("image " + name + " is a disk, not a tree of files: see 'stardust image export'");
         }
         return TreeImage.open(manifest(name), chunks)
-                .orElseThrow(() -> new IOException("image " + name + " does not end as a tree of files does"));
+                .orElseThrow(() ->
+                        new IOException("image " + name + " is damaged: the trailer of its file tree is missing"));
     }
 
     /**
-     * Writes the small file with that BLAKE3, in hex, of whatever tree has it.
+     * Writes the packed file with this BLAKE3 hash, in hex, from any stored tree.
      *
-     * @throws NoSuchFileException when none has
+     * @throws NoSuchFileException if no tree has it
      */
     public void copyFile(String hash, OutputStream to) throws IOException {
         ChunkId id = ChunkId.ofHex(hash);
@@ -200,10 +204,10 @@ public final class LocalStore implements AutoCloseable {
                 return;
             }
         }
-        throw new NoSuchFileException(hash, null, "no small file of this store has that hash");
+        throw new NoSuchFileException(hash, null, "no packed file (up to 16 KiB) in this store has this hash");
     }
 
-    /** What an image is made of. */
+    /** Returns an image's manifest. */
     public Manifest manifest(String name) throws IOException {
         return ManifestStore.read(image(name).root(), chunks);
     }
@@ -215,16 +219,16 @@ public final class LocalStore implements AutoCloseable {
      */
     public void export(String name, Path target, Progress progress) throws IOException {
         if (!image(name).kind().equals(ImageRecord.DISK)) {
-            throw new IOException("image " + name + " is a tree of files and no disk: see 'stardust files export'");
+            throw new IOException("image " + name + " is a tree of files, not a disk: see 'stardust files export'");
         }
         Manifest manifest = manifest(name);
         NewFile.write(target, file -> new ImageExporter(chunks, THREADS).export(manifest, file, progress));
     }
 
     /**
-     * Gives an image one more name.
+     * Gives an image an additional name.
      *
-     * @param force whether that may be the name of another one, which loses it
+     * @param force whether to take the name away from another image
      */
     public void tag(String name, String other, boolean force) throws IOException {
         ImageRecord image = image(name);
@@ -235,14 +239,14 @@ public final class LocalStore implements AutoCloseable {
                 other, image.manifest(), image.sizeBytes(), image.sha256(), image.kind(), image.origin()));
     }
 
-    /** Removes an image. The space of what it alone had comes back with the next {@link #collect}. */
+    /** Removes an image. The next {@link #collect} frees the chunks that only this image used. */
     public void remove(String name) throws IOException {
         if (!catalog.remove(name)) {
             image(name);
         }
     }
 
-    /** Gives the space back of what no image and no volume needs; see {@link ChunkStore#collect}. */
+    /** Frees the chunks and layers that no image or volume needs; see {@link ChunkStore#collect}. */
     public SweepReport collect(boolean dryRun) throws IOException {
         if (!dryRun) {
             volumes.removeUnneededLayers();
@@ -257,7 +261,7 @@ public final class LocalStore implements AutoCloseable {
         volumes.forEachChunk(needed);
     }
 
-    /** Of images first: a volume that is made of one is seen if its image, removed afterwards, is not. */
+    /** Lists images first: if a volume is created from an image that is then removed, at least one of them is seen. */
     private Set<ChunkId> manifests() throws IOException {
         Set<ChunkId> ids = new HashSet<>();
         catalog.all().forEach(image -> ids.add(image.root()));
@@ -266,17 +270,17 @@ public final class LocalStore implements AutoCloseable {
     }
 
     /**
-     * Reads all chunks from the disk and checks them; one that was stopped goes on where it was.
+     * Reads and verifies all chunks. An interrupted scrub resumes where it stopped.
      *
-     * @param bytesPerSecond how much is read at most, 0 for no limit
-     * @param replica another store to mend from, null for none
+     * @param bytesPerSecond the read rate limit; 0 for none
+     * @param replica another store to repair from; null for none
      */
     public ScrubResult scrub(long bytesPerSecond, LocalStore replica) throws IOException {
         ChunkSource source = replica == null ? null : replica.chunks;
         return new StoreScrub(chunks, scrubFile, catalog.all(), volumes, source).run(bytesPerSecond);
     }
 
-    /** What it holds, and what of it is whose. */
+    /** Returns the space usage, in total and per image. */
     public StoreUsage usage() throws IOException {
         return UsageCounter.count(catalog.all(), chunks);
     }

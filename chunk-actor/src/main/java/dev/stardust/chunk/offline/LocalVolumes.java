@@ -23,9 +23,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * The volumes of a local store: disks that are written to, over images, over each other, or over nothing. Making, cloning and
- * resetting one takes as long whatever its size. What it says done is durable. Thread safe, but a volume that is open
- * cannot be cloned, reset, resized or removed.
+ * Manages a local store's volumes: writable copy-on-write disks that are based on an image, on another volume, or on
+ * zeros. Creating, cloning and resetting take constant time, and completed changes are durable. Thread safe, but an
+ * open volume cannot be cloned, reset, resized or removed.
  */
 public final class LocalVolumes {
     private static final int SECTOR_BYTES = 512;
@@ -46,7 +46,7 @@ public final class LocalVolumes {
         return files.names();
     }
 
-    /** The names of those that lie on an image, by the root id of its manifest in hex. */
+    /** Returns the volumes' names, grouped by the manifest root id, in hex, of their base image. */
     public synchronized Map<String, List<String>> byImage() throws IOException {
         Map<String, List<String>> users = new HashMap<>();
         for (String name : names()) {
@@ -73,21 +73,21 @@ public final class LocalVolumes {
         }
     }
 
-    /** Makes a volume that is zero, of a multiple of 512 bytes. */
+    /** Creates an empty volume. The size must be a multiple of 512 bytes. */
     public synchronized void create(String name, long sizeBytes) throws IOException {
         files.create(name, ChunkId.ZERO, false, checkedSize(sizeBytes));
     }
 
-    /** Makes a volume that is as an image is. */
+    /** Creates a volume with an image's content. */
     public synchronized void createFrom(String name, ImageRecord image) throws IOException {
         if (!image.kind().equals(ImageRecord.DISK)) {
-            throw new IOException(
-                    "image " + image.name() + " is a tree of files and no disk: import it by 'image import'");
+            throw new IOException("image " + image.name()
+                    + " is a tree of files, not a disk: import its source as a disk with 'stardust image import'");
         }
-        // A collection lists images before it lists volumes: it sees the one or the other.
+        // Garbage collection lists images before volumes, so it sees at least one of the two.
         synchronized (images) {
             if (images.get(image.name()).isEmpty()) {
-                throw new IOException("image " + image.name() + " was removed meanwhile");
+                throw new IOException("image " + image.name() + " was removed while the volume was being created");
             }
             files.create(name, image.root(), false, checkedSize(sectors(image.sizeBytes())));
         }
@@ -99,8 +99,8 @@ public final class LocalVolumes {
 
     private static long checkedSize(long sizeBytes) throws IOException {
         if (sizeBytes < SECTOR_BYTES || sizeBytes > DeltaVolume.MAX_SIZE_BYTES || sizeBytes % SECTOR_BYTES != 0) {
-            throw new IOException("a volume of " + sizeBytes + " bytes: give a multiple of " + SECTOR_BYTES + " up to "
-                    + DeltaVolume.MAX_SIZE_BYTES);
+            throw new IOException("invalid volume size of " + sizeBytes + " bytes: use a positive multiple of "
+                    + SECTOR_BYTES + " up to " + DeltaVolume.MAX_SIZE_BYTES);
         }
         return sizeBytes;
     }
@@ -129,7 +129,7 @@ public final class LocalVolumes {
         return header.base();
     }
 
-    /** Makes a volume that is as another is now; from then on each goes its own way. */
+    /** Creates a copy-on-write clone of a volume. Later writes to either do not affect the other. */
     public synchronized void clone(String from, String to) throws IOException {
         files.requireNew(to);
         TinyHeader header = LayeredVolume.header(files.volume(from));
@@ -141,9 +141,9 @@ public final class LocalVolumes {
         files.create(to, layer, true, header.sizeBytes());
     }
 
-    /** Puts a volume over what it is now. */
+    /** Turns a volume's content into a read-only layer, and puts an empty top layer over it. */
     private ChunkId freeze(String name, long sizeBytes) throws IOException {
-        open(name).close(); // It is nobody else's, and whole.
+        open(name).close(); // Fails if the volume is in use or damaged.
         ChunkId layer = files.freeze(name);
         files.replace(name, layer, true, sizeBytes);
         return layer;
@@ -156,7 +156,7 @@ public final class LocalVolumes {
         files.replace(name, header.base(), header.baseIsLayer(), header.sizeBytes());
     }
 
-    /** Gives a volume another size, a multiple of 512 bytes: what is cut off is gone, what is added is zero. */
+    /** Resizes a volume to a multiple of 512 bytes. Truncated data is lost, and added space reads as zeros. */
     public synchronized void resize(String name, long sizeBytes) throws IOException {
         checkedSize(sizeBytes);
         if (LayeredVolume.header(files.volume(name)).sizeBytes() != sizeBytes) {
@@ -164,11 +164,14 @@ public final class LocalVolumes {
         }
     }
 
-    /** Makes an image of a volume as it is now, and puts the volume over it, so that it has one layer. */
+    /** Creates an image from a volume's current content, and rebases the volume onto it as a single layer. */
     public synchronized ImageRecord seal(String name, String image) throws IOException {
         if (images.get(image).isPresent()) {
             throw new FileAlreadyExistsException(
-                    image, null, "there is an image of this name: give another, or remove that one first");
+                    image,
+                    null,
+                    "an image with this name already exists: choose another name, or remove the existing image"
+                            + " first");
         }
         try (WriterLease lease = chunks.lease()) {
             ImageRecord record;
@@ -204,7 +207,7 @@ public final class LocalVolumes {
         }
     }
 
-    /** Tells where two volumes differ. */
+    /** Reports the ranges in which two volumes differ. */
     public synchronized void diff(String one, String other, VolumeDiff.Consumer consumer) throws IOException {
         if (!one.equals(other)) {
             try (LayeredVolume a = open(one);
@@ -214,13 +217,13 @@ public final class LocalVolumes {
         }
     }
 
-    /** Removes a volume. What it alone needed comes back with the next collection. */
+    /** Removes a volume. The next garbage collection frees the data that only this volume used. */
     public synchronized void remove(String name) throws IOException {
         open(name).close();
         files.remove(name);
     }
 
-    /** The manifests at the bottoms. */
+    /** Returns the manifests of all volumes' base images. */
     synchronized Set<ChunkId> manifests() throws IOException {
         Set<ChunkId> manifests = new HashSet<>();
         for (Path file : allFiles()) {
@@ -253,7 +256,7 @@ public final class LocalVolumes {
         }
     }
 
-    /** The first files of all volumes and of the layers that they need. */
+    /** Returns the main files of all volumes and of the layers that they need. */
     private List<Path> allFiles() throws IOException {
         List<Path> all = new ArrayList<>();
         for (String name : files.names()) {

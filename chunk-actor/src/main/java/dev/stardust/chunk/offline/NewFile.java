@@ -7,14 +7,17 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Files that are made for the user, and are there whole or not at all. */
+/**
+ * Creates an output file for the user under a temporary name and renames it, so that a failed export leaves no partial
+ * file.
+ */
 public final class NewFile {
     private NewFile() {}
 
     /** Makes a file. @throws FileAlreadyExistsException when it is there */
     public static void write(Path target, AtomicFile.Filler filler) throws IOException {
         if (Files.exists(target)) {
-            throw new FileAlreadyExistsException(target.toString(), null, "it is there already: remove it first");
+            throw new FileAlreadyExistsException(target.toString(), null, "the file already exists: remove it first");
         }
         Path partial = target.resolveSibling(target.getFileName() + ".partial");
         Files.deleteIfExists(partial);

@@ -5,19 +5,19 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What a scrub of a local store found and did.
+ * The result of a scrub (integrity check) of a local store.
  *
- * @param report what was checked, and which records are damaged
- * @param images the images that are touched by that, or by what earlier scrubs found
- * @param volumes the volumes that are
+ * @param report the totals and the damaged records
+ * @param images the images affected by damage that this or an earlier scrub found
+ * @param volumes the affected volumes
  */
 public record ScrubResult(ScrubReport report, List<Touched> images, List<Touched> volumes) {
     /**
-     * An image or a volume that is, or was, not whole.
+     * An image or volume that has, or had, missing chunks.
      *
      * @param name its name
-     * @param mended chunks that came back from the replica, by id
-     * @param missing chunks that are lost, by id: importing the same data again brings them back
+     * @param mended the ids of the chunks that were restored from the replica
+     * @param missing the ids of the lost chunks; importing the same data again restores them
      */
     public record Touched(String name, List<String> mended, List<String> missing) {}
 

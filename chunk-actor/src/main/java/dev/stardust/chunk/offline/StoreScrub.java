@@ -18,7 +18,10 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Scrubs a local store: finds what is damaged, says whose it is, and mends it from a replica. */
+/**
+ * Scrubs a local store: finds damaged chunks, reports the affected images and volumes, and repairs them from a replica
+ * if there is one.
+ */
 final class StoreScrub {
     private static final Logger LOG = LoggerFactory.getLogger(StoreScrub.class);
     private static final String KIND = "stardust-scrub";
@@ -31,9 +34,9 @@ final class StoreScrub {
     private final ChunkSource replica;
 
     /**
-     * How far a scrub has come that did not end.
+     * The checkpoint of an unfinished scrub.
      *
-     * @param nextSegment number of the segment that the next one begins with
+     * @param nextSegment the segment at which the next scrub resumes
      */
     record Progress(int nextSegment) {}
 
@@ -76,14 +79,17 @@ final class StoreScrub {
         try {
             root.forEach(check::piece, check::chunk);
         } catch (IOException e) {
-            LOG.warn("what {} needs cannot be read", name, e);
+            LOG.warn("cannot list the chunks that image or volume {} needs", name, e);
         }
         if (!check.mended.isEmpty() || !check.missing.isEmpty()) {
             touched.add(new ScrubResult.Touched(name, List.copyOf(check.mended), List.copyOf(check.missing)));
         }
     }
 
-    /** Looks for what an image or a volume needs and is not there; what describes it is mended on the way. */
+    /**
+     * Finds the missing chunks of an image or volume and repairs them, including the manifest pieces that the walk
+     * needs.
+     */
     private final class Check {
         private final Set<String> mended = new LinkedHashSet<>();
         private final Set<String> missing = new LinkedHashSet<>();
@@ -104,7 +110,7 @@ final class StoreScrub {
                     return;
                 }
             } catch (IOException e) {
-                LOG.warn("chunk {} is not mended", id, e);
+                LOG.warn("cannot repair chunk {}", id, e);
             }
             missing.add(id.toString());
         }

@@ -4,26 +4,26 @@ import dev.stardust.chunk.store.StoreStats;
 import java.util.List;
 
 /**
- * What a store holds, in bytes.
+ * The space usage of a local store, in bytes.
  *
- * @param images each image
+ * @param images the usage per image
  * @param logicalBytes the sum of the images' sizes, holes included
  * @param dataBytes the same without holes and zeros
- * @param uniqueBytes length of the chunks that images need, each counted once
- * @param storedBytes what these take when compressed, without the heads of records
- * @param store what the segments hold, also of what is not needed any more
+ * @param uniqueBytes the size of the images' chunks after deduplication
+ * @param storedBytes their compressed size, without record headers
+ * @param store the statistics of the segments, including garbage
  */
 public record StoreUsage(
         List<OfImage> images, long logicalBytes, long dataBytes, long uniqueBytes, long storedBytes, StoreStats store) {
     /**
-     * What an image takes.
+     * The space usage of one image.
      *
-     * @param name its name
+     * @param name the image's name
      * @param logicalBytes its size, holes included
      * @param dataBytes the same without holes and zeros
-     * @param uniqueBytes length of its chunks, each counted once
-     * @param storedBytes what these take when compressed
-     * @param ownBytes of these, those of no other image: what its removal gives back
+     * @param uniqueBytes the size of its chunks after deduplication
+     * @param storedBytes their compressed size
+     * @param ownBytes the part of that which no other image shares, and which removing the image would free
      */
     public record OfImage(
             String name, long logicalBytes, long dataBytes, long uniqueBytes, long storedBytes, long ownBytes) {}

@@ -12,9 +12,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Counts a {@link StoreUsage}. */
+/** Computes a local store's space usage ({@link StoreUsage}) by walking the manifests of its images. */
 final class UsageCounter {
-    /** Of a chunk: which image needs it, or that several do. */
+    /** Marks a chunk that several images share. */
     private static final int SEVERAL = -1;
 
     private final ChunkStore chunks;

@@ -19,22 +19,22 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The files of a store's volumes: {@code volumes/NAME.tiny} and {@code volumes/NAME.NUMBER.delta} are written to, {@code
- * layers/ID.tiny} and {@code layers/ID.NUMBER.delta} lie below them and are written no more. What it made, replaced or
- * removed is durable on return; a crash at any point leaves a volume as it was before or after, and files that nobody needs.
+ * Manages the files of a local store's volumes. {@code volumes/NAME.tiny} and {@code volumes/NAME.NUMBER.delta} are the
+ * writable top layer. {@code layers/ID.tiny} and {@code layers/ID.NUMBER.delta} are frozen lower layers. Changes are
+ * durable on return. A crash leaves a volume in its old or new state, possibly with unreferenced files.
  */
 final class VolumeFiles {
     private final Path volumes;
     private final Path layers;
     private final SecureRandom random = new SecureRandom();
 
-    /** Prepares the folders, and removes what a crash has left. */
+    /** Creates the directories, and removes files that a crash left behind. */
     VolumeFiles(Path store) throws IOException {
         volumes = DurableFolder.create(store.resolve("volumes"));
         layers = DurableFolder.create(store.resolve("layers"));
         for (String name : names()) {
             if (Files.size(file(name)) == 0) {
-                Files.delete(file(name)); // It was being made, and nobody was told that it was.
+                Files.delete(file(name)); // Its creation never completed, so it was never reported as created.
             } else {
                 removeStaleDeltas(name);
             }
@@ -47,7 +47,7 @@ final class VolumeFiles {
         return firstFiles(volumes).stream().sorted().toList();
     }
 
-    /** The first files of a folder, by what their names begin with. */
+    /** Returns the names of the main (.tiny) files in a directory, without the suffix. */
     private static List<String> firstFiles(Path folder) throws IOException {
         List<String> names = new ArrayList<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + LayeredVolume.SUFFIX)) {
@@ -59,11 +59,11 @@ final class VolumeFiles {
         return names;
     }
 
-    /** The first file of a volume that there is. */
+    /** Returns the main file of an existing volume. */
     Path volume(String name) throws IOException {
         Path file = file(name);
         if (!Files.exists(file)) {
-            throw new NoSuchFileException(name, null, "there is no volume of this name: see 'stardust volume ls'");
+            throw new NoSuchFileException(name, null, "no such volume: see 'stardust volume ls'");
         }
         return file;
     }
@@ -72,7 +72,7 @@ final class VolumeFiles {
         return volumes.resolve(StoreName.require(name, "a volume") + LayeredVolume.SUFFIX);
     }
 
-    /** The first file of a layer. */
+    /** Returns the main file of a layer. */
     Path layer(ChunkId id) {
         return layers.resolve(id + LayeredVolume.SUFFIX);
     }
@@ -87,18 +87,24 @@ final class VolumeFiles {
     void requireNew(String name) throws IOException {
         if (Files.exists(file(name))) {
             throw new FileAlreadyExistsException(
-                    name, null, "there is a volume of this name: give another, or remove that one first");
+                    name,
+                    null,
+                    "a volume with this name already exists: choose another name, or remove the existing volume"
+                            + " first");
         }
     }
 
-    /** Makes an existing volume one to which nothing was written. */
+    /** Replaces an existing volume's top layer with an empty one. */
     void replace(String name, ChunkId base, boolean baseIsLayer, long sizeBytes) throws IOException {
         int number = LayeredVolume.header(volume(name)).number() + 1;
         LayeredVolume.create(file(name), new TinyHeader(base, baseIsLayer, sizeBytes, number));
         removeStaleDeltas(name);
     }
 
-    /** Lets what a volume is now be a layer too; gives its id. The caller then puts the volume over it by {@link #replace}. */
+    /**
+     * Hard-links a volume's files as a new layer and returns its id. The caller then calls {@link #replace} with that
+     * layer as the base.
+     */
     ChunkId freeze(String name) throws IOException {
         Path file = volume(name);
         TinyHeader header = LayeredVolume.header(file);

@@ -1,13 +1,13 @@
 package dev.stardust.chunk.offline;
 
 /**
- * A volume of a local store.
+ * Describes a volume of a local store.
  *
- * @param name its name
+ * @param name the volume's name
  * @param sizeBytes its size
- * @param image the image at its bottom, empty if that has no name any more, or if there is none
- * @param layers how many layers it has, itself included
- * @param ownBytes windows of its own that are in chunks
- * @param deltaBytes what was written and is not in chunks yet
+ * @param image the name of its base image; empty if there is none or the image was removed
+ * @param layers the number of layers, including the top one
+ * @param ownBytes the written bytes that are already in chunks
+ * @param deltaBytes the written bytes that are not in chunks yet
  */
 public record VolumeInfo(String name, long sizeBytes, String image, int layers, long ownBytes, long deltaBytes) {}

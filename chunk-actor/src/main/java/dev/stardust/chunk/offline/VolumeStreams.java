@@ -9,7 +9,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Path;
 
-/** Bytes from and to volumes. */
+/** Copies data between volumes and streams or files. */
 public final class VolumeStreams {
     private static final int PIECE_BYTES = 1 << 20;
 
@@ -30,9 +30,9 @@ public final class VolumeStreams {
     }
 
     /**
-     * Writes what comes, and flushes; gives how many bytes.
+     * Writes a stream to the volume, flushes, and returns the bytes written.
      *
-     * @throws IOException when more comes than there is room for behind {@code offset}: what fits is written then
+     * @throws IOException if the stream does not fit after {@code offset}; the part that fits has then been written
      */
     public static long write(Volume volume, long offset, InputStream from) throws IOException {
         NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
@@ -44,8 +44,8 @@ public final class VolumeStreams {
             at += n;
             if (n < bytes.length) {
                 volume.flush();
-                throw new IOException("the volume ends at " + volume.sizeBytes() + ": more was to be written; "
-                        + (at - offset) + " bytes are");
+                throw new IOException("the input does not fit: the volume ends at " + volume.sizeBytes() + ", so only "
+                        + (at - offset) + " bytes were written");
             }
         }
         volume.flush();

@@ -1,2 +1,2 @@
-/** A store of images in one folder, used by one process at a time and without a cluster. */
+/** The local store: images and volumes in one directory, used by one process at a time and without a cluster. */
 package dev.stardust.chunk.offline;

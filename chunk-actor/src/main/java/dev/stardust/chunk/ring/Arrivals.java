@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** The chunks of one request that are on their way from one host. */
+/** Collects the chunks that one host sends for one request. */
 final class Arrivals {
     private final Set<ChunkId> awaited;
     private final List<StoredChunk> arrived = new ArrayList<>();
@@ -19,12 +19,12 @@ final class Arrivals {
         this.awaited = new HashSet<>(ids);
     }
 
-    /** Completes when all have come that are still awaited. */
+    /** Returns a future that completes when all expected chunks have arrived. */
     CompletableFuture<List<StoredChunk>> all() {
         return all;
     }
 
-    /** A chunk came; one that is not awaited, or comes again, is ignored. */
+    /** Accepts a chunk. Unexpected chunks and duplicates are ignored. */
     synchronized void take(StoredChunk chunk) {
         if (awaited.remove(chunk.id())) {
             arrived.add(chunk);
@@ -32,7 +32,7 @@ final class Arrivals {
         }
     }
 
-    /** These will not come. */
+    /** Stops expecting these chunks. */
     synchronized void without(Collection<ChunkId> missing) {
         missing.forEach(awaited::remove);
         completeIfAll();

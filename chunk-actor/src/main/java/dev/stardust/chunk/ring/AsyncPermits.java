@@ -6,7 +6,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Lets so many asynchronous tasks run at once; the others wait their turn without a thread. For any thread. */
+/**
+ * A semaphore for asynchronous tasks: limits how many run at once, and queues the others without blocking a thread.
+ * Thread safe.
+ */
 public final class AsyncPermits {
     private final Queue<CompletableFuture<Void>> queue = new ArrayDeque<>();
     private int free;
@@ -15,7 +18,7 @@ public final class AsyncPermits {
         free = permits;
     }
 
-    /** Starts the task when it is its turn; the next one's comes when the task's stage completes. */
+    /** Starts the task once a permit is free, and releases the permit when the task's stage completes. */
     public <T> CompletableFuture<T> run(Supplier<? extends CompletionStage<T>> task) {
         return turn().thenCompose(mine -> {
             try {

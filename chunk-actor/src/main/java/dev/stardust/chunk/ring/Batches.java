@@ -3,7 +3,7 @@ package dev.stardust.chunk.ring;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Cuts lists into pieces of one request each. */
+/** Splits lists into batches that each fit in one chunk request. */
 final class Batches {
     private Batches() {}
 

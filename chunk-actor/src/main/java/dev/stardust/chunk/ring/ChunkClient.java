@@ -24,11 +24,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /**
- * Asks other hosts' {@link ChunkShards}. Stages fail with {@link NotNowException}, {@link ChunkTransferException} or
- * a time-out.
+ * Sends chunk requests to the {@link ChunkShards} actors of other hosts. Its futures fail with {@link NotNowException},
+ * {@link ChunkTransferException} or a timeout.
  */
 final class ChunkClient {
-    /** With the largest chunks 32 MiB of memory, usually a quarter of that. */
+    /** Limits buffered responses to 32 MiB with the largest chunks, and typically to a quarter of that. */
     private static final int CONCURRENT_GETS = 8;
 
     private final String self;
@@ -38,18 +38,18 @@ final class ChunkClient {
     private final long timeoutMs;
     private final AsyncPermits gets = new AsyncPermits(CONCURRENT_GETS);
     private final Map<Long, Conversation> asked = new ConcurrentHashMap<>();
-    /** From a random start, so that answers to a former process of this host are not taken for ours. */
+    /** Starts at a random value, so that responses to this host's previous process match no current request. */
     private final AtomicLong nextRequest = new AtomicLong(new SecureRandom().nextLong());
 
     /**
-     * What a host sent.
+     * A host's response to a read.
      *
-     * @param chunks not yet checked against their ids
-     * @param missing what it does not hold
+     * @param chunks the received chunks, not yet verified against their ids
+     * @param missing the chunks that the host does not have
      */
     record Got(List<StoredChunk> chunks, List<ChunkId> missing) {}
 
-    /** Makes the client and the outbox that opens its streams by it. */
+    /** Creates the client and its outbox, which uses the client to open streams. */
     ChunkClient(String self, ChunkPeers peers, ChunkInbox inbox, OutboxMaker outboxMaker, long timeoutMs) {
         this.self = self;
         this.peers = peers;
@@ -58,7 +58,7 @@ final class ChunkClient {
         this.outbox = outboxMaker.make(this::open);
     }
 
-    /** Makes the outbox from its handshake. */
+    /** Creates the outbox, given the function that opens a stream to a host. */
     interface OutboxMaker {
         ChunkOutbox make(Function<String, CompletableFuture<StreamSession>> handshake);
     }
@@ -67,7 +67,7 @@ final class ChunkClient {
         return outbox;
     }
 
-    /** Takes an answer; one that nobody waits for is dropped. */
+    /** Delivers a response to its pending request, or drops it if there is none. */
     void onReply(Reply reply) {
         Conversation waiting = asked.get(reply.requestId());
         if (waiting != null) {
@@ -81,7 +81,9 @@ final class ChunkClient {
         return talk.last(StreamOpened.class).thenApply(StreamOpened::session).whenComplete((s, f) -> asked.remove(id));
     }
 
-    /** Asks for up to {@link ChunkMessages#BATCH_CHUNKS} chunks; only so many at once, to bound memory. */
+    /**
+     * Requests up to {@link ChunkMessages#BATCH_CHUNKS} chunks. Concurrent requests are limited, to bound memory use.
+     */
     CompletableFuture<Got> get(String host, long epoch, List<ChunkId> ids, boolean anywhere) {
         return gets.run(() -> getNow(host, epoch, ids, anywhere));
     }
@@ -104,7 +106,10 @@ final class ChunkClient {
                 });
     }
 
-    /** Offers up to {@link ChunkMessages#BATCH_CHUNKS} chunks and sends those wanted; completes when all are on disk. */
+    /**
+     * Offers up to {@link ChunkMessages#BATCH_CHUNKS} chunks and sends those that the host lacks. Completes when all
+     * are on its disk.
+     */
     CompletableFuture<Void> put(String host, long epoch, List<StoredChunk> chunks, boolean anywhere) {
         return offer(
                 host,
@@ -116,7 +121,7 @@ final class ChunkClient {
                         .toList()));
     }
 
-    /** The same, with only those read that are wanted. */
+    /** Like {@link #put}, but reads only the chunks that the host lacks. */
     CompletableFuture<Void> offer(
             String host,
             long epoch,

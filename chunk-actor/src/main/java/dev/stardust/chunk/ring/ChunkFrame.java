@@ -12,7 +12,7 @@ import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
 /**
- * A chunk as the payload of a stream's frame. Little-endian, but for the id.
+ * Encodes and decodes a chunk as one frame of a stream between hosts. Little-endian, except for the chunk id.
  *
  * <pre>
  *   0                   1                   2                   3
@@ -42,7 +42,7 @@ final class ChunkFrame implements PayloadWriter {
     private long requestId;
     private StoredChunk chunk;
 
-    /** What {@link #write} will write next. */
+    /** Sets the chunk that {@link #write} writes next. */
     ChunkFrame of(long request, StoredChunk stored) {
         requestId = request;
         chunk = stored;
@@ -65,19 +65,19 @@ final class ChunkFrame implements PayloadWriter {
 
     static long requestId(DirectBuffer buffer, int offset, int length) throws CorruptChunkException {
         if (length <= HEADER_LENGTH) {
-            throw new CorruptChunkException("a chunk frame of " + length + " bytes holds no chunk");
+            throw new CorruptChunkException("a chunk frame of " + length + " bytes is too short to hold a chunk");
         }
         return buffer.getLong(offset + REQUEST_OFFSET, LITTLE_ENDIAN);
     }
 
-    /** A copy of the chunk; its bytes are not yet checked against its id. */
+    /** Returns a copy of the frame's chunk, not yet verified against its id. */
     static StoredChunk read(DirectBuffer buffer, int offset, int length) throws CorruptChunkException {
         int rawLength = buffer.getInt(offset + RAW_LENGTH_OFFSET, LITTLE_ENDIAN);
         int flags = buffer.getInt(offset + FLAGS_OFFSET, LITTLE_ENDIAN);
         int storedLength = length - HEADER_LENGTH;
         if (rawLength < 1 || rawLength > FastCdc.MAX_CHUNK_BYTES || storedLength > rawLength || (flags & ~1) != 0) {
-            throw new CorruptChunkException("a chunk frame has impossible numbers: " + rawLength + " bytes raw, "
-                    + storedLength + " stored, flags " + flags);
+            throw new CorruptChunkException("a chunk frame has an invalid header: " + rawLength
+                    + " bytes uncompressed, " + storedLength + " stored, flags " + flags);
         }
         byte[] id = new byte[ChunkId.BYTES];
         buffer.getBytes(offset + ID_OFFSET, id);

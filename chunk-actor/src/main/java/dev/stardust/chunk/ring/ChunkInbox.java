@@ -21,15 +21,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives chunks from other hosts, a stream from each. What was not asked for is dropped, so memory is bounded by what
- * is asked for. One thread, which sleeps while nothing is awaited.
+ * Receives chunks from other hosts, over one stream per host. Chunks that were not requested are dropped, so the
+ * pending requests bound its memory use. It runs one thread, which sleeps while no request is pending.
  */
 final class ChunkInbox implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkInbox.class);
     private static final int FRAGMENTS = 32;
     private static final long IDLE_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** Request ids are unique only on the host that made them. */
+    /** Request ids are unique only per requesting host. */
     private record Key(String peer, long requestId) {}
 
     private final StreamTransport transport;
@@ -47,7 +47,7 @@ final class ChunkInbox implements AutoCloseable {
         thread.start();
     }
 
-    /** Opens a stream from a host, in place of the one before. Waits for the media driver. */
+    /** Opens a stream from a host, replacing the previous one. Blocks on the Aeron media driver. */
     StreamSession open(String peer) {
         StreamReceiver receiver = transport.openReceiver();
         Incoming before = incoming.put(peer, new Incoming(peer, receiver));
@@ -57,11 +57,11 @@ final class ChunkInbox implements AutoCloseable {
         return receiver.session();
     }
 
-    /** Awaits chunks; to be forgotten in the end. */
+    /** Registers the chunks that a request expects. The caller must call {@link #forget} afterwards. */
     Arrivals expect(String peer, long requestId, Collection<ChunkId> ids) {
         Arrivals arrivals = new Arrivals(ids);
         if (awaited.putIfAbsent(new Key(peer, requestId), arrivals) != null) {
-            throw new IllegalArgumentException("request " + requestId + " of host " + peer + " is used twice");
+            throw new IllegalArgumentException("host " + peer + " used request id " + requestId + " twice");
         }
         LockSupport.unpark(thread);
         return arrivals;
@@ -71,7 +71,7 @@ final class ChunkInbox implements AutoCloseable {
         awaited.remove(new Key(peer, requestId));
     }
 
-    /** How many requests' chunks are awaited. */
+    /** Returns the number of pending requests. */
     int requests() {
         return awaited.size();
     }
@@ -144,7 +144,7 @@ final class ChunkInbox implements AutoCloseable {
                     arrivals.take(ChunkFrame.read(buffer, offset, length));
                 }
             } catch (CorruptChunkException e) {
-                LOG.warn("host {} sent: {}", peer, e.getMessage());
+                LOG.warn("host {} sent an invalid chunk frame: {}", peer, e.getMessage());
             }
             return true;
         }

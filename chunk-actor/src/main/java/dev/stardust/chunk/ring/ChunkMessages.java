@@ -10,66 +10,67 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * What the chunk actors of two hosts tell each other; the chunks themselves travel over streams. Requests name the host
- * that asks and are answered to that host's {@link ChunkShards} under the same request id.
+ * The control messages with which two hosts transfer chunks. The chunk data itself travels over streams. A request
+ * names the requesting host, and the response goes to that host's {@link ChunkShards} actor with the same request id.
  */
 public sealed interface ChunkMessages extends ClusterMessage, ChunkShards.Command {
-    /** Chunks of one request at most: with the largest chunks 4 MiB. */
+    /** The limit of chunks per request, which is 4 MiB with the largest chunks. */
     int BATCH_CHUNKS = 64;
 
-    /** Chosen by who asks, unique on that host. */
+    /** Returns the request id, which the requesting host chooses and which is unique on that host. */
     long requestId();
 
-    /** A request of another host. */
+    /** A request from another host. */
     sealed interface Request extends ChunkMessages {
         String from();
     }
 
-    /** An answer to a request. */
+    /** A response to a request. */
     sealed interface Reply extends ChunkMessages {}
 
-    /** Asks for the receiving end of a stream of chunks, which replaces the one that this host had before. */
+    /** Asks a host to open the receiving end of a chunk stream, replacing the sender's previous stream. */
     record OpenStream(String from, long requestId) implements Request {}
 
-    /** Answers {@link OpenStream}. */
+    /** The response to {@link OpenStream}. */
     record StreamOpened(long requestId, StreamSession session) implements Reply {}
 
     /**
-     * Asks for chunks, to be sent on the stream from the asked to the asking host.
+     * Asks a host to send chunks over its stream to the requesting host.
      *
-     * @param epoch of the ring by which the host was chosen
+     * @param epoch the epoch of the hash ring by which the host was chosen
      * @param ids see {@link #pack}
-     * @param anywhere also what the host holds of shards that it does not own
+     * @param anywhere whether the host should also serve chunks of shards that it does not own
      */
     record GetChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere) implements Request {}
 
-    /** Answers {@link GetChunks} after the chunks were sent: all but these. */
+    /** The response to {@link GetChunks}: all requested chunks except {@code missing} have been sent. */
     record ChunksSent(long requestId, byte[] missing) implements Reply {}
 
     /**
-     * Offers chunks.
+     * Asks a host to store chunks.
      *
-     * @param anywhere to be taken even if the host does not own their shards: it stands in for an owner
+     * @param anywhere whether the host should also accept chunks of shards that it does not own, as a substitute
+     *     for an owner
      */
     record PutChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere) implements Request {}
 
-    /** First answer to {@link PutChunks}: the host waits for these on the stream from the asking host. */
+    /** The first response to {@link PutChunks}: the chunks that the host lacks and now expects on the stream. */
     record ChunksWanted(long requestId, byte[] ids) implements Reply {}
 
-    /** Last answer to {@link PutChunks}: all offered chunks are on disk. */
+    /** The final response to {@link PutChunks}: all offered chunks are on disk. */
     record ChunksStored(long requestId) implements Reply {}
 
-    /** The request's ring is not the present one. */
+    /** Rejects a request whose hash ring epoch differs from the host's current one. */
     record WrongEpoch(long requestId, long current) implements Reply {}
 
     /**
-     * The request cannot be served.
+     * Reports that a chunk request failed.
      *
-     * @param busy at this moment: ask again
+     * @param busy whether the host is only overloaded, so that the request should be retried
      */
     record RequestFailed(long requestId, String reason, boolean busy) implements Reply {}
 
-    /** Enters these types into a node's table. */
+    /** Registers these message types for serialization. */
     static WireTypes register(WireTypes types) {
         return types.register("chunk.open-stream", 1, OpenStream.class)
                 .register("chunk.stream-opened", 1, StreamOpened.class)
@@ -82,7 +83,7 @@ public sealed interface ChunkMessages extends ClusterMessage, ChunkShards.Comman
                 .register("chunk.failed", 1, RequestFailed.class);
     }
 
-    /** Ids one after another, 32 bytes each. */
+    /** Concatenates ids, 32 bytes each. */
     static byte[] pack(Collection<ChunkId> ids) {
         ByteBuffer packed = ByteBuffer.allocate(ids.size() * ChunkId.BYTES);
         int at = 0;
@@ -94,14 +95,14 @@ public sealed interface ChunkMessages extends ClusterMessage, ChunkShards.Comman
     }
 
     /**
-     * Reads what {@link #pack} wrote.
+     * Decodes the result of {@link #pack}.
      *
-     * @throws IllegalArgumentException if these are no whole ids, or more than {@link #BATCH_CHUNKS}
+     * @throws IllegalArgumentException if an id is incomplete, or there are more than {@link #BATCH_CHUNKS}
      */
     static List<ChunkId> unpack(byte[] packed) {
         if (packed == null || packed.length % ChunkId.BYTES != 0 || packed.length > BATCH_CHUNKS * ChunkId.BYTES) {
-            throw new IllegalArgumentException("a request holds up to " + BATCH_CHUNKS + " ids of " + ChunkId.BYTES
-                    + " bytes, not " + (packed == null ? "none" : packed.length + " bytes"));
+            throw new IllegalArgumentException("a chunk request must hold up to " + BATCH_CHUNKS + " ids of "
+                    + ChunkId.BYTES + " bytes each, but holds " + (packed == null ? "none" : packed.length + " bytes"));
         }
         ByteBuffer buffer = ByteBuffer.wrap(packed);
         List<ChunkId> ids = new ArrayList<>();

@@ -22,17 +22,18 @@ import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.Behavior;
 
 /**
- * A host's part in the ring of chunks. Its streams and requests outlive the actor system, whose guardian spawns
- * {@link #behavior} under the name {@link ChunkShards#NAME} whenever it starts.
+ * This host's endpoint in the distributed chunk store, which spreads chunk replicas over the hosts by a hash ring. It
+ * owns the streams and pending requests, which survive a restart of the actor system. On each start, the guardian actor
+ * spawns {@link #behavior} under the name {@link ChunkShards#NAME}.
  */
 public final class ChunkNode implements AutoCloseable {
-    /** How long another host may take to answer. */
+    /** The default timeout for another host's response. */
     public static final long DEFAULT_TIMEOUT_MS = 10_000;
 
-    /** Requests whose chunks may be on their way here before offers are put off: with the largest chunks 64 MiB. */
+    /** With this many incoming transfers pending (up to 64 MiB), further puts are rejected as busy. */
     static final int MAX_REQUESTS = 16;
 
-    /** Requests whose chunks may wait to be sent to a host before more are put off. */
+    /** With this many responses queued for a host, its further gets are rejected as busy. */
     static final int MAX_REPLIES = 8;
 
     private static final int BLOCKING_THREADS = 4;
@@ -50,16 +51,16 @@ public final class ChunkNode implements AutoCloseable {
     private final Map<String, Long> suspectSinceNs = new ConcurrentHashMap<>();
     private volatile Supplier<Set<String>> full = Set::of;
 
-    /** With the default time-out. */
+    /** Creates a node with the default timeout. */
     public ChunkNode(String host, ChunkStore store, StreamTransport transport, RingView ring, ChunkPeers peers) {
         this(host, store, transport, ring, peers, DEFAULT_TIMEOUT_MS);
     }
 
     /**
-     * Joins the parts; store, transport and ring stay the caller's.
+     * Creates a node. The caller remains responsible for closing the store, the transport and the ring.
      *
-     * @param host id of this host, as in the ring
-     * @param timeoutMs how long another host may take to answer
+     * @param host this host's id in the ring
+     * @param timeoutMs the timeout for another host's response
      */
     public ChunkNode(
             String host, ChunkStore store, StreamTransport transport, RingView ring, ChunkPeers peers, long timeoutMs) {
@@ -80,7 +81,7 @@ public final class ChunkNode implements AutoCloseable {
                 host, peers, inbox, handshake -> new ChunkOutbox(transport, handshake, timeoutMs), timeoutMs);
     }
 
-    /** From now on these hosts, whose disks are full, are given chunks only where too few others live. */
+    /** Sets the source of the hosts whose disks are full. They receive chunks only if too few other hosts are alive. */
     public void sparing(Supplier<Set<String>> hosts) {
         full = hosts;
     }
@@ -94,22 +95,25 @@ public final class ChunkNode implements AutoCloseable {
         return ChunkShards.create(this);
     }
 
-    /** The ring as a tier; one for each import, since a put that fails lets all later ones fail. */
+    /**
+     * Returns a new client of the distributed store. Use one per import, because after a failed put all later puts
+     * fail.
+     */
     public RingTier tier() {
         return new RingTier(this);
     }
 
-    /** The way into the ring for what is to be compressed at that level of zstd; 0 for the store's own. */
+    /** Returns a sink that replicates chunks and compresses them at this zstd level; 0 means the store's level. */
     public ChunkSink sink(int zstdLevel) {
         return new RingSink(this, zstdLevel == 0 ? store().zstdLevel() : zstdLevel);
     }
 
-    /** From now on this host has these chunks too, for itself and for others. */
+    /** Adds a source of chunks that this host serves to itself and to other hosts. */
     public void add(Supply supply) {
         supplies.add(supply);
     }
 
-    /** Takes {@link #add} back. */
+    /** Removes a source that {@link #add} added. */
     public void remove(Supply supply) {
         supplies.remove(supply);
     }
@@ -118,14 +122,16 @@ public final class ChunkNode implements AutoCloseable {
         return !supplies.isEmpty();
     }
 
-    /** Never fails: what did not come is not here. */
+    /**
+     * Asks all supplies for these chunks. Never fails: a chunk that was not delivered is simply missing from the store.
+     */
     CompletableFuture<Void> supplied(Collection<ChunkId> ids) {
         return CompletableFuture.allOf(
                         supplies.stream().map(supply -> supply.hurry(ids)).toArray(CompletableFuture[]::new))
                 .exceptionally(failure -> null);
     }
 
-    /** Shard of a chunk. */
+    /** Returns the shard that a chunk belongs to. */
     public static int shardOf(ChunkId id) {
         return id.shard(HashRing.SHARDS);
     }
@@ -149,11 +155,12 @@ public final class ChunkNode implements AutoCloseable {
         return ring;
     }
 
-    /** The present ring, or a clear error when none is known yet. */
+    /** Returns the current hash ring, or throws {@link ChunkTransferException} if none is known yet. */
     public HashRing currentRing() {
         return ring.current()
                 .orElseThrow(() -> new ChunkTransferException("host " + host
-                        + " knows no ring yet: has it joined the cluster, and is there a registry leader?"));
+                        + " has not received the chunk placement (hash ring) yet: check that it has joined the"
+                        + " cluster and that the cluster has a leader"));
     }
 
     ChunkPeers peers() {
@@ -176,7 +183,7 @@ public final class ChunkNode implements AutoCloseable {
         return timeoutMs;
     }
 
-    /** Notes that a host failed a request: others are preferred for a while. */
+    /** Records that a request to a host failed, so that other hosts are preferred for a while. */
     void suspect(String failed) {
         suspectSinceNs.put(failed, System.nanoTime());
     }
@@ -186,7 +193,10 @@ public final class ChunkNode implements AutoCloseable {
         return since != null && System.nanoTime() - since < SUSPECT_NS;
     }
 
-    /** All members in the order to turn to for a shard: owners before others, but hosts that seem dead last of all. */
+    /**
+     * Returns all hosts in the order in which to try them for a shard: owners first, and hosts that seem to be down
+     * last.
+     */
     List<String> order(HashRing by, int shard) {
         List<String> order = new ArrayList<>();
         List<String> unlikely = new ArrayList<>();
@@ -197,7 +207,7 @@ public final class ChunkNode implements AutoCloseable {
         return order;
     }
 
-    /** The same for what is to be stored: hosts whose disk is full come after those that have room. */
+    /** Like {@link #order}, for writes: hosts with a full disk come after those with free space. */
     List<String> takers(HashRing by, int shard) {
         List<String> order = order(by, shard);
         Set<String> spared = full();

@@ -18,8 +18,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Sends chunks to other hosts, each by one long-lived stream and a thread of its own that waits when the other side is
- * slow and ends when there is nothing to send. A stream that broke is opened again.
+ * Sends chunks to other hosts, with one long-lived stream and one thread per host. The thread blocks while the receiver
+ * is slow, and exits when idle. A broken stream is reopened.
  */
 final class ChunkOutbox implements AutoCloseable {
     private static final int QUEUED_REQUESTS = 64;
@@ -32,8 +32,8 @@ final class ChunkOutbox implements AutoCloseable {
     private final Map<String, Lane> lanes = new ConcurrentHashMap<>();
 
     /**
-     * @param handshake asks a host for the receiving end of a stream
-     * @param timeoutMs how long a receiver may take nothing
+     * @param handshake asks a host to open the receiving end of a stream
+     * @param timeoutMs how long a receiver may accept no data before a send fails
      */
     ChunkOutbox(
             StreamTransport transport, Function<String, CompletableFuture<StreamSession>> handshake, long timeoutMs) {
@@ -42,18 +42,18 @@ final class ChunkOutbox implements AutoCloseable {
         this.timeoutMs = timeoutMs;
     }
 
-    /** Completes when the chunks were handed to the network; they may still get lost with the stream. */
+    /** Completes when the chunks are handed to the network. They can still be lost if the stream breaks. */
     CompletableFuture<Void> send(String peer, long requestId, List<StoredChunk> chunks) {
         Lane lane = lanes.computeIfAbsent(peer, Lane::new);
         try {
             return CompletableFuture.runAsync(() -> lane.send(requestId, chunks), lane.thread);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(
-                    new ChunkTransferException("too many requests of host " + peer + " wait for its stream", e));
+                    new ChunkTransferException("cannot send chunks to host " + peer + ": its send queue is full", e));
         }
     }
 
-    /** How many requests wait to be sent to a host. */
+    /** Returns the number of requests queued for a host. */
     int queued(String peer) {
         Lane lane = lanes.get(peer);
         return lane == null ? 0 : lane.thread.getQueue().size();
@@ -99,7 +99,7 @@ final class ChunkOutbox implements AutoCloseable {
                 if (!reused) {
                     throw e;
                 }
-                // The receiver may have been restarted since; what arrives twice is ignored there.
+                // The receiver may have restarted since the stream was opened. It ignores duplicates.
                 sendAll(requestId, chunks);
             }
         }

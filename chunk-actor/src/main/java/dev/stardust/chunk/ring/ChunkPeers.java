@@ -5,18 +5,18 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.ActorSystem;
 
-/** How to reach the {@link ChunkShards} of the hosts. For any thread. */
+/** Sends messages to the {@link ChunkShards} actors of other hosts. Implementations are thread safe. */
 public interface ChunkPeers {
-    /** Sends at most once; false when the host is unknown. */
+    /** Sends a message with at-most-once delivery. Returns false if the host is unknown. */
     boolean tell(String host, ClusterMessage message);
 
-    /** Whether the host lives as far as this node knows: the others are asked last. */
+    /** Returns whether this node considers the host alive. Other hosts are tried last. */
     boolean alive(String host);
 
     /**
-     * By the registry's addresses.
+     * Returns an implementation that uses the host addresses in the cluster state.
      *
-     * @param system the classic actor system that runs at the moment
+     * @param system supplies the currently running classic actor system
      */
     static ChunkPeers of(HostDirectory directory, Supplier<ActorSystem> system) {
         return new ChunkPeers() {

@@ -18,15 +18,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Owns one replica of one shard on this host: every put and get of its chunks goes through it and carries the ring's
- * epoch. It reads and writes the disk in its handlers, so it must run on a dispatcher for blocking work.
+ * The actor for this host's replica of one shard of the chunk store. Other hosts' puts and gets for the shard pass
+ * through it, and it rejects those with another hash ring epoch. Its handlers do disk I/O, so it must run on a blocking
+ * dispatcher.
  */
 final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
     sealed interface Command permits Operation, NewEpoch {}
 
     private static final Logger LOG = LoggerFactory.getLogger(ChunkShard.class);
 
-    /** A put or get of chunks of this shard; {@code key} comes back in the {@link Answer}. */
+    /** A put or get of this shard's chunks. The {@link Answer} echoes {@code key}. */
     sealed interface Operation extends Command {
         long key();
 
@@ -38,24 +39,24 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
     /** Reads chunks. */
     record Read(long key, long epoch, List<ChunkId> ids, ActorRef<Answer> replyTo) implements Operation {}
 
-    /** Tells which chunks are not held. */
+    /** Finds out which of the chunks this host lacks. */
     record FindLacking(long key, long epoch, List<ChunkId> ids, ActorRef<Answer> replyTo) implements Operation {}
 
-    /** Writes chunks after a check against their ids; they are durable after the store's next sync. */
+    /** Verifies chunks against their ids and writes them. They are durable after the store's next sync. */
     record Write(long key, long epoch, List<StoredChunk> chunks, ActorRef<Answer> replyTo) implements Operation {}
 
     /** The ring changed and this host still owns the shard. */
     record NewEpoch(long epoch) implements Command {}
 
-    /** What came of an operation. */
+    /** The result of an operation. */
     sealed interface Answer {
         long key();
     }
 
-    /** It was done. */
+    /** The operation succeeded. */
     record Done(long key, List<StoredChunk> chunks, List<ChunkId> lacking) implements Answer {}
 
-    /** The operation's epoch is not the present one. */
+    /** The operation's epoch is not the current one. */
     record Refused(long key, long current) implements Answer {}
 
     /** The store failed. */
@@ -120,12 +121,12 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
         return new Done(find.key(), List.of(), lacking);
     }
 
-    /** A chunk as it is to be sent; what cannot be read is not there. */
+    /** Returns a chunk in its stored form, or empty if it is missing or unreadable. */
     static Optional<StoredChunk> readable(ChunkStore store, ChunkId id) {
         try {
             return store.getStored(id);
         } catch (IOException e) {
-            LOG.warn("cannot read a chunk that was asked for: {}", e.getMessage());
+            LOG.warn("cannot read a chunk that another host needs: {}", e.getMessage());
             return Optional.empty();
         }
     }

@@ -39,15 +39,15 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * The chunk face of a host: parent of its {@link ChunkShard}s, one for each shard that it owns by the present ring, and
- * one more that holds what other shards left on this host. It takes the requests of other hosts apart by shards and
- * answers them, and hands answers to this host's own requests to their {@link ChunkClient}.
+ * The actor that serves a host's chunk store to other hosts. It has one {@link ChunkShard} child per shard that the
+ * host owns in the current hash ring, and one more for chunks of all other shards. It splits incoming requests by shard
+ * and combines the results. It also forwards the responses to this host's own requests to the {@link ChunkClient}.
  */
 public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     /** Name of the actor, right below the guardian: other hosts find it as {@code /user/chunks}. */
     public static final String NAME = "chunks";
 
-    /** What may be told to it: {@link ChunkMessages} from other hosts, the rest from here. */
+    /** The actor's messages: {@link ChunkMessages} from other hosts, and internal ones. */
     public sealed interface Command permits ChunkMessages, RingChanged, ShardAnswered, Arrived, Supplied {}
 
     private record Supplied(GetChunks request) implements Command {}
@@ -143,7 +143,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> read(GetChunks request) {
         if (node.client().outbox().queued(request.from()) >= ChunkNode.MAX_REPLIES) {
-            answer(request, new RequestFailed(request.requestId(), "too many chunks wait to be sent", true));
+            answer(request, new RequestFailed(request.requestId(), "too many chunks are queued for sending", true));
             return this;
         }
         toShards(
@@ -168,7 +168,9 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onPutChunks(PutChunks request) {
         if (node.inbox().requests() >= ChunkNode.MAX_REQUESTS) {
-            answer(request, new RequestFailed(request.requestId(), "too many chunks are on their way to it", true));
+            answer(
+                    request,
+                    new RequestFailed(request.requestId(), "too many incoming chunk transfers are in progress", true));
             return this;
         }
         toShards(
@@ -234,9 +236,9 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     }
 
     /**
-     * What the shards are to do for a request.
+     * The work that a request needs from the shards.
      *
-     * @param items read inside, since a request may be malformed
+     * @param items evaluated lazily, so that a malformed request gets an error response
      */
     private record Task<T>(
             Request request,

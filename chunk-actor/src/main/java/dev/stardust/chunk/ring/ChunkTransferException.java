@@ -1,6 +1,8 @@
 package dev.stardust.chunk.ring;
 
-/** Chunks could not be brought where they belong; the text names the chunk and the hosts. */
+/**
+ * Signals that chunks could not be fetched from or stored on other hosts. The message names the chunk and the hosts.
+ */
 public final class ChunkTransferException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -7,7 +7,10 @@ import dev.stardust.chunk.ring.ChunkMessages.WrongEpoch;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** The answers to one request: the last one, and the one that may come before it. They may come before they are asked. */
+/**
+ * Holds the responses to one chunk request: the final one, and an optional intermediate one. A response may arrive
+ * before the caller waits for it.
+ */
 final class Conversation {
     private final String host;
     private final long epoch;
@@ -32,7 +35,8 @@ final class Conversation {
     private <R extends Reply> CompletableFuture<R> typed(CompletableFuture<Reply> reply, Class<R> type) {
         return reply.orTimeout(timeoutMs, TimeUnit.MILLISECONDS).thenApply(answer -> {
             if (!type.isInstance(answer)) {
-                throw new ChunkTransferException("host " + host + " answered out of turn");
+                throw new ChunkTransferException(
+                        "host " + host + " sent an unexpected type of response to a chunk request");
             }
             return type.cast(answer);
         });
@@ -42,7 +46,8 @@ final class Conversation {
         if (reply instanceof ChunksWanted) {
             first.complete(reply);
         } else if (reply instanceof WrongEpoch wrong) {
-            fail(new NotNowException("host " + host + " knows ring epoch " + wrong.current() + ", this one " + epoch));
+            fail(new NotNowException("the chunk placement is changing: host " + host + " has ring epoch "
+                    + wrong.current() + ", but this host has epoch " + epoch));
         } else if (reply instanceof RequestFailed failed) {
             String reason = "host " + host + ": " + failed.reason();
             fail(failed.busy() ? new NotNowException(reason) : new ChunkTransferException(reason));

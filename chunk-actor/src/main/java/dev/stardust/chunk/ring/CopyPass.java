@@ -25,8 +25,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Offers each chunk of this host to the hosts that should have it: the first of its shard's order that live and have room. Only what they lack is read and
- * sent; nothing is deleted.
+ * One re-replication pass: offers each chunk on this host to the hosts that should hold a replica. These are the first
+ * hosts in the shard's order that are alive and have free space. Only chunks that a host lacks are read and sent, and
+ * nothing is deleted.
  */
 public final class CopyPass {
     private static final int TRIES = 3;
@@ -48,16 +49,20 @@ public final class CopyPass {
     }
 
     /**
-     * Returns when all of them have all on their disks. A host that fails keeps no other from its copies.
+     * Returns when every target host has its replicas on disk. If one host fails, the others still get theirs.
      *
-     * @param progress hears of chunks, not bytes
-     * @throws IOException that names a host which did not take them, as none does once the ring has changed
+     * @param progress receives numbers of chunks, not bytes
+     * @throws IOException naming a host that did not accept its replicas; all hosts refuse once the ring has
+     *     changed
      */
     public void run(Progress progress) throws IOException {
         run(progress, given -> {});
     }
 
-    /** The same; {@code given} hears of chunks that another host has by now, of each once, before the progress that they are in. */
+    /**
+     * Like {@link #run(Progress)}. {@code given} receives each chunk once when another host holds it, before the
+     * progress update that counts it.
+     */
     public void run(Progress progress, Consumer<Collection<ChunkId>> given) throws IOException {
         ChunkStore store = node.store();
         Map<String, IOException> failed = new TreeMap<>();
@@ -75,7 +80,8 @@ public final class CopyPass {
                 } catch (CompletionException e) {
                     failed.put(
                             due.getKey(),
-                            new IOException("host " + due.getKey() + " takes no copies: " + Causes.text(e), e));
+                            new IOException(
+                                    "cannot replicate chunks to host " + due.getKey() + ": " + Causes.text(e), e));
                 }
             }
             given.accept(elsewhere);
@@ -87,7 +93,7 @@ public final class CopyPass {
         }
     }
 
-    /** Who has the chunks once it has run. */
+    /** Returns the hosts that hold the replicas after a successful pass. */
     public Holders holders() {
         return holders;
     }
@@ -104,7 +110,9 @@ public final class CopyPass {
         return due;
     }
 
-    /** Gives how many bytes were sent. A chunk that is found damaged fails one try, and is not here at the next. */
+    /**
+     * Returns the bytes sent. A damaged chunk fails one attempt, is quarantined, and is left out of the next attempt.
+     */
     private long offer(String host, List<ChunkId> batch) throws IOException {
         AtomicLong sent = new AtomicLong();
         for (int tried = 1; ; tried++) {

@@ -23,8 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One fetch, in rounds: each chunk is asked of the best host that was not asked for it yet, all hosts at the same time,
- * each by batches, two at a time. Who does not answer or knows another ring is asked again or later.
+ * Fetches a set of chunks from other hosts, in rounds. Each round requests every missing chunk from the best host not
+ * yet tried for it. Hosts are queried in parallel, with two batches in flight each. A busy host, or one with another
+ * ring epoch, is retried. A host that fails is skipped, and tried last for a while.
  */
 final class FetchJob {
     private static final Logger LOG = LoggerFactory.getLogger(FetchJob.class);
@@ -53,7 +54,7 @@ final class FetchJob {
         this.deadlineNs = nextDeadlineNs();
     }
 
-    /** Until when the next chunk must have come. */
+    /** Returns the deadline for the next chunk to arrive. */
     private long nextDeadlineNs() {
         return System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(DEADLINE_TIMEOUTS * node.timeoutMs());
     }
@@ -86,7 +87,7 @@ final class FetchJob {
                 return finish();
             }
             if (System.nanoTime() - deadlineNs > 0) {
-                throw new ChunkTransferException("no end of fetching " + wanted.size() + " chunks: " + lastProblem);
+                throw new ChunkTransferException("timed out fetching " + wanted.size() + " chunks: " + lastProblem);
             }
             ring = node.currentRing();
             plan = plan(ring);
@@ -113,8 +114,8 @@ final class FetchJob {
             String next = node.order(ring, shard).stream()
                     .filter(host -> !host.equals(node.host()) && !done.contains(host))
                     .findFirst()
-                    .orElseThrow(() -> new ChunkTransferException("chunk " + id + " is nowhere to be found; asked "
-                            + (done.isEmpty() ? "nobody, since the ring has no other host" : new TreeSet<>(done))
+                    .orElseThrow(() -> new ChunkTransferException("chunk " + id + " was not found on any host; asked "
+                            + (done.isEmpty() ? "no other host, because the cluster has none" : new TreeSet<>(done))
                             + (lastProblem.isEmpty() ? "" : "; " + lastProblem)));
             plan.computeIfAbsent(new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>())
                     .add(id);
@@ -122,7 +123,7 @@ final class FetchJob {
         return plan;
     }
 
-    /** Every LANES-th batch, one after the other. */
+    /** Requests every LANES-th batch, sequentially. */
     private CompletableFuture<Void> lane(HashRing ring, Target target, List<List<ChunkId>> batches, int from) {
         if (from >= batches.size()) {
             return CompletableFuture.completedFuture(null);
@@ -132,7 +133,7 @@ final class FetchJob {
                         goOn ? lane(ring, target, batches, from + LANES) : CompletableFuture.completedFuture(null));
     }
 
-    /** Whether to ask this host for more in this round. */
+    /** Requests one batch. Completes with whether to send this host more requests in this round. */
     private CompletableFuture<Boolean> ask(HashRing ring, Target target, List<ChunkId> batch) {
         return node.client()
                 .get(target.host(), ring.epoch(), batch, target.anywhere())
@@ -200,7 +201,7 @@ final class FetchJob {
         return CompletableFuture.completedFuture(new FetchReport(here, fetched, fetchedBytes));
     }
 
-    /** Offers owners what they lacked; nobody waits for it. */
+    /** Read repair: sends owners the chunks that they lacked, in the background. */
     private synchronized void repair() {
         long epoch = node.currentRing().epoch();
         lacking.forEach((host, ids) -> {
@@ -213,7 +214,7 @@ final class FetchJob {
                         .whenComplete((done, failure) -> {
                             if (failure != null) {
                                 LOG.info(
-                                        "owner {} still lacks {} chunks: {}",
+                                        "cannot restore the missing replicas on host {} ({} chunks): {}",
                                         host,
                                         chunks.size(),
                                         Causes.text(failure));

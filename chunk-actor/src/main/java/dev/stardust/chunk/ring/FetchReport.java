@@ -1,10 +1,10 @@
 package dev.stardust.chunk.ring;
 
 /**
- * What a fetch did.
+ * The statistics of fetching a set of chunks from other hosts.
  *
- * @param here chunks that were here already
- * @param fetched chunks that came from other hosts
- * @param fetchedBytes their bytes as they were sent
+ * @param here the number of chunks that were already on this host
+ * @param fetched the number of chunks fetched from other hosts
+ * @param fetchedBytes their size as transferred
  */
 public record FetchReport(int here, int fetched, long fetchedBytes) {}

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** The answers of the shards to one request, until all have come. */
+/** Collects the shard actors' results for one request, and runs a callback when all have arrived. */
 final class Gather {
     private final List<StoredChunk> chunks = new ArrayList<>();
     private final List<ChunkId> lacking = new ArrayList<>();
@@ -24,7 +24,7 @@ final class Gather {
         this.then = then;
     }
 
-    /** Whether this was the last; then what was to follow has been called. */
+    /** Adds a result. If it is the last one, runs the callback and returns true. */
     boolean add(Answer answer) {
         if (answer instanceof Done done) {
             chunks.addAll(done.chunks());

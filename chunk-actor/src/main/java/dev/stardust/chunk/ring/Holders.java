@@ -5,13 +5,16 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 
-/** Who is to have the chunks of each shard while those hosts live: the first of its order that do. */
+/**
+ * The replica placement for a given set of live hosts: each shard's replicas belong on the first live hosts in its ring
+ * order.
+ */
 public record Holders(HashRing ring, Set<String> living) {
     public Holders {
         living = Set.copyOf(living);
     }
 
-    /** Those of a shard. */
+    /** Returns the hosts that should hold a shard. */
     public List<String> of(int shard) {
         return ring.readOrder(shard).stream()
                 .filter(living::contains)
@@ -19,7 +22,7 @@ public record Holders(HashRing ring, Set<String> living) {
                 .toList();
     }
 
-    /** The shards that none of these hosts is to have. */
+    /** Returns the shards that have no replica on any of these hosts. */
     public BitSet withoutAnyOf(Set<String> hosts) {
         BitSet shards = new BitSet(HashRing.SHARDS);
         for (int shard = 0; shard < HashRing.SHARDS; shard++) {

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.ring;
 
-/** The asked host knows another ring, or is too busy: to be asked again soon. */
+/** Signals a chunk request that should be retried soon: the other host is overloaded or has another hash ring epoch. */
 final class NotNowException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -24,10 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The way into the ring: every chunk goes to all owners of its shard, in batches, and only those bytes travel that an
- * owner lacks. {@link #sync} returns when all owners have everything on disk. An owner that fails is replaced by the
- * next member that has not been tried: readers ask it when the owner lacks the chunk. Waiting memory is bounded; a put
- * blocks while it is full. The first chunk that too few hosts take fails this and all later calls.
+ * Writes chunks to the distributed chunk store. Each chunk goes to all owners of its shard, in batches, and data is
+ * sent only to owners that lack it. {@link #sync} returns when all owners have all chunks on disk. If an owner fails,
+ * the next untried host replaces it; readers ask that host when the owner lacks the chunk. A put blocks while the send
+ * buffer is full. Once too few hosts accept a chunk, all later calls fail.
  */
 final class RingSink implements ChunkSink {
     private static final Logger LOG = LoggerFactory.getLogger(RingSink.class);
@@ -48,7 +48,7 @@ final class RingSink implements ChunkSink {
 
     private static final class Item {
         private final StoredChunk chunk;
-        /** Hosts that have it, are to get it, or failed. */
+        /** The hosts that have the chunk, are about to receive it, or failed. */
         private final Set<String> tried = new HashSet<>();
 
         private int owed;
@@ -66,10 +66,10 @@ final class RingSink implements ChunkSink {
     }
 
     /**
-     * Sends a chunk on its way, see {@link ChunkSink#put}.
+     * Queues a chunk for replication; see {@link ChunkSink#put}.
      *
-     * @return 0 when it is on its way already or this host has it, else its bytes as they are stored: whether other
-     *     hosts have it is not known yet
+     * @return 0 if the chunk is already queued or this host has it; otherwise its stored size, because it is not
+     *     yet known whether other hosts have it
      */
     @Override
     public int put(ChunkId id, ByteBuffer raw) throws IOException {
@@ -112,7 +112,10 @@ final class RingSink implements ChunkSink {
         node.store().sync();
     }
 
-    /** Most of a snapshot is here already, and is not compressed again. */
+    /**
+     * Reuses the local copy if there is one: most chunks of a snapshot are already stored and need not be compressed
+     * again.
+     */
     private StoredChunk stored(ChunkId id, ByteBuffer raw) throws IOException {
         try {
             Optional<StoredChunk> here = node.store().getStored(id);
@@ -120,7 +123,7 @@ final class RingSink implements ChunkSink {
                 return here.get();
             }
         } catch (CorruptChunkException e) {
-            LOG.warn("storing a damaged chunk anew: {}", e.getMessage());
+            LOG.warn("the local copy of a chunk is damaged, storing the chunk again: {}", e.getMessage());
         }
         return keep(ChunkCodec.encode(id, raw, zstdLevel));
     }
@@ -174,7 +177,7 @@ final class RingSink implements ChunkSink {
             return;
         }
         LOG.info(
-                "host {} did not take {} chunks: {}",
+                "host {} failed to store {} chunks: {}",
                 batch.host(),
                 batch.items().size(),
                 Causes.text(cause));
@@ -198,7 +201,7 @@ final class RingSink implements ChunkSink {
         notifyAll();
     }
 
-    /** Finds the next host for each chunk of a batch that its host did not take. */
+    /** Sends each chunk of a failed batch to the next untried host. */
     private void reroute(Batch batch, Throwable cause) {
         List<Batch> next = new ArrayList<>();
         synchronized (this) {
@@ -210,9 +213,9 @@ final class RingSink implements ChunkSink {
                         .findFirst()
                         .orElse(null);
                 if (other == null) {
-                    fail(new IOException("chunk " + item.chunk.id() + " does not find "
-                            + ring.snapshot().replication() + " hosts that take it; host " + batch.host() + ": "
-                            + Causes.text(cause)));
+                    fail(new IOException("cannot store chunk " + item.chunk.id() + " on "
+                            + ring.snapshot().replication() + " hosts: no other host is left to try after host "
+                            + batch.host() + " failed: " + Causes.text(cause)));
                     return;
                 }
                 item.tried.add(other);
@@ -236,7 +239,10 @@ final class RingSink implements ChunkSink {
         }
     }
 
-    /** Sends what waits, full batch or not, until this holds; looks again now and then, since others go on putting. */
+    /**
+     * Sends all queued chunks, including partial batches, until the condition holds. It polls, because other threads
+     * keep queueing chunks.
+     */
     private void flushUntil(BooleanSupplier enough) throws IOException {
         while (true) {
             List<Batch> rest = new ArrayList<>();
@@ -262,7 +268,7 @@ final class RingSink implements ChunkSink {
             wait(LOOK_AGAIN_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted while chunks were on their way");
+            throw new InterruptedIOException("interrupted while sending chunks to other hosts");
         }
     }
 }

@@ -27,10 +27,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The ring of all hosts, as one of them has it. What is read comes to this host's store: from its owners, else from whoever has
- * it, since chunks follow a change of the ring only later ({@link CopyPass}). What is put goes to its owners, see {@link RingSink}.
+ * Reads and writes the cluster's distributed chunk store from this host. A read copies the chunk into the local store.
+ * It asks the shard's owners first and then all other hosts, because chunks move only some time after the hash ring
+ * changes ({@link CopyPass}). A write goes to the owners; see {@link RingSink}.
  *
- * <p>An owner that lacked a chunk, or sent a damaged one, is offered the good one afterwards.
+ * <p>Read repair: an owner that lacked a chunk, or sent a damaged one, is afterwards offered a good copy.
  */
 public final class RingTier implements ChunkTier {
     private static final Logger LOG = LoggerFactory.getLogger(RingTier.class);
@@ -66,12 +67,12 @@ public final class RingTier implements ChunkTier {
         return here.orElseThrow(() -> new ChunkMissingException(id));
     }
 
-    /** A damaged chunk counts as not here from then on. */
+    /** Reads the local copy. A damaged chunk is quarantined and treated as missing. */
     private Optional<byte[]> read(ChunkId id) throws IOException {
         try {
             return store.get(id);
         } catch (CorruptChunkException e) {
-            LOG.warn("asking other hosts for a damaged chunk: {}", e.getMessage());
+            LOG.warn("the local copy of a chunk is damaged, fetching a replica from another host: {}", e.getMessage());
             return Optional.empty();
         }
     }
@@ -84,7 +85,7 @@ public final class RingTier implements ChunkTier {
         }
     }
 
-    /** The manifest under this root, once all its chunks are here; blocks. */
+    /** Fetches all chunks of a manifest to this host and returns the manifest. Blocks. */
     public Manifest whole(ChunkId root) throws IOException {
         Set<ChunkId> needed = new HashSet<>();
         ManifestStore.forEach(root, this, needed::add);
@@ -92,12 +93,12 @@ public final class RingTier implements ChunkTier {
         return ManifestStore.read(root, this);
     }
 
-    /** Writes what a manifest describes into a file, which is there whole or not at all; blocks. */
+    /** Writes the image that a manifest describes to a file, atomically. Blocks. */
     public void copy(ChunkId root, Path target) throws IOException {
         PageRuns.materialise(whole(root), this, target);
     }
 
-    /** Puts a file's bytes into the ring, durably, and gives the root of their manifest; blocks. */
+    /** Stores a file durably in the distributed store and returns its manifest's root id. Blocks. */
     public ChunkId keep(Path file) throws IOException {
         try (DiskData data = RawFile.ofFile(file)) {
             ChunkId root = new ImageImporter(this)

@@ -9,8 +9,9 @@ import java.util.Collection;
 import java.util.Set;
 
 /**
- * How many chunks of this host no other living host was given. No host is asked: where a shard's copies went is known, so one walk
- * over the store tells it, and a {@link CopyPass} counts down from there. Not thread safe.
+ * Counts this host's unreplicated chunks: those that no other live host has received. It queries no host. The last
+ * replica placement is known, so one scan of the local store gives the count, and a {@link CopyPass} then counts down.
+ * Not thread safe.
  */
 public final class SingleChunks {
     private final BitSet shards;
@@ -22,10 +23,10 @@ public final class SingleChunks {
     }
 
     /**
-     * Counts them; where all shards are single, or none, without a walk.
+     * Counts the unreplicated chunks. Skips the scan if all shards or none are unreplicated.
      *
-     * @param copied who had the chunks when all were last given out; null if that is not known
-     * @param others the living hosts but this one
+     * @param copied the placement of the last complete pass; null if unknown
+     * @param others the live hosts other than this one
      */
     public static SingleChunks count(ChunkStore store, Holders copied, Set<String> others) throws IOException {
         if (copied == null) {
@@ -48,17 +49,17 @@ public final class SingleChunks {
         return single;
     }
 
-    /** How many are single by now. */
+    /** Returns the number of chunks that are still unreplicated. */
     public long left() {
         return Math.max(0, counted - given);
     }
 
-    /** A pass begins, which meets those of an earlier one again. */
+    /** Resets the countdown for a new pass, which visits the same chunks again. */
     public void anew() {
         given = 0;
     }
 
-    /** Another host has these now; each is told once in a pass. */
+    /** Records that another host now has these chunks. Report each chunk only once per pass. */
     public void given(Collection<ChunkId> ids) {
         given += among(ids);
     }

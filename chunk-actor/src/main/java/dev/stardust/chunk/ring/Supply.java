@@ -4,9 +4,12 @@ import dev.stardust.chunk.chunk.ChunkId;
 import java.util.Collection;
 import java.util.concurrent.CompletableFuture;
 
-/** Chunks that are on their way into the ring through this host, and come out of turn when somebody asks for them. For any thread. */
+/**
+ * A source of chunks that this host is still importing. A chunk that a reader needs is loaded ahead of the import's
+ * normal order. Implementations are thread safe.
+ */
 @FunctionalInterface
 public interface Supply {
-    /** Puts those of these that it has into this host's store. Never blocks. */
+    /** Loads those of the chunks that this source has into this host's store. Does not block. */
     CompletableFuture<Void> hurry(Collection<ChunkId> ids);
 }

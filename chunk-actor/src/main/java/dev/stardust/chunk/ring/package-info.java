@@ -1,2 +1,5 @@
-/** The chunks of all hosts: stored where the ring says, fetched from whoever has them; another place that they come from begins here. */
+/**
+ * The cluster's distributed chunk store: replicates chunks to the hosts that a hash ring selects, and fetches them from
+ * any host that has them. Additional chunk sources plug in here.
+ */
 package dev.stardust.chunk.ring;

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
-/** Puts whole files in place: written beside under a temporary name, synced, renamed, the folder synced. */
+/** Replaces files atomically and durably: writes a temporary file, syncs it, renames it, and syncs the directory. */
 public final class AtomicFile {
     private AtomicFile() {}
 
@@ -17,7 +17,10 @@ public final class AtomicFile {
         void fill(NativeFile file) throws IOException;
     }
 
-    /** Replaces {@code target} by what {@code filler} writes; on any error the old file stays and nothing else does. */
+    /**
+     * Replaces {@code target} with the output of {@code filler}. On an error, the old file stays and the temporary file
+     * is removed.
+     */
     public static void write(Path target, Filler filler) throws IOException {
         Path temporary = target.resolveSibling(target.getFileName() + ".tmp");
         Files.deleteIfExists(temporary);

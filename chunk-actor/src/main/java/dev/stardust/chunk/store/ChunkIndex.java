@@ -4,13 +4,14 @@ import dev.stardust.chunk.chunk.ChunkId;
 import java.util.Arrays;
 
 /**
- * Where each chunk's record lies, by a 64-bit fingerprint of its id. A hit is only a candidate: the record has the full
- * id. 16 bytes a slot; open addressing with linear probing, in shards that grow one by one, by a quarter, when they are
- * 85% full: 19 to 24 bytes a chunk, and no more while it grows. Thread safe; threads meet only in the same shard.
+ * The chunk store's in-memory index: maps a 64-bit fingerprint of a chunk id to the record's place (segment and
+ * offset). A hit is only a candidate, and must be checked against the full id in the record. The table uses open
+ * addressing with linear probing and 16 bytes per slot. It is split into shards, each of which grows by a quarter when
+ * 85% full, so a chunk costs 19 to 24 bytes even during growth. Thread safe, with one lock per shard.
  *
- * <p>Each place carries the epoch in which the chunk was last touched: found or added by a writer, or marked by a
- * collection. Epochs are counted modulo 65,536: a chunk that long untouched may seem touched once, and stays until the
- * next collection. Touching and removing what is not touched exclude each other.
+ * <p>For garbage collection, each entry holds the epoch in which the chunk was last touched: found or added by a
+ * writer, or marked as live. Epochs wrap at 65,536, so a chunk that is untouched for that long may survive one extra
+ * collection. Touching an entry and removing an untouched one are mutually exclusive.
  */
 final class ChunkIndex {
     private static final int SHARD_BITS = 10;
@@ -25,14 +26,17 @@ final class ChunkIndex {
 
     private final Shard[] shards = new Shard[1 << SHARD_BITS];
 
-    /** As it is in a place that is touched. */
+    /** The current epoch, shifted to its position within a place. */
     private volatile long epoch;
 
     ChunkIndex() {
         Arrays.setAll(shards, i -> new Shard());
     }
 
-    /** Packs a place; never 0. Offsets are those of records: multiples of 8 below 256 MiB; segments 22 bits, a petabyte. */
+    /**
+     * Packs a segment and an offset into a non-zero place. Offsets are multiples of 8 below 256 MiB. Segment numbers
+     * have 22 bits, enough for a petabyte.
+     */
     static long place(int segment, int offset) {
         return (segment + 1L) << OFFSET_BITS | offset / SegmentFormat.ALIGNMENT;
     }
@@ -45,7 +49,7 @@ final class ChunkIndex {
         return (int) (place & OFFSET_MASK) * SegmentFormat.ALIGNMENT;
     }
 
-    /** What stands for an id here and in segment indexes. */
+    /** Returns the key that represents an id in this index and in segment index files. */
     static long fingerprint(ChunkId id) {
         return id.w1();
     }
@@ -56,13 +60,13 @@ final class ChunkIndex {
         return shard(hash).find(hash, fingerprint(id), nth);
     }
 
-    /** Adds a place; the caller knows that the chunk has none yet. */
+    /** Adds an entry. The caller must know that the chunk has none yet. */
     void add(long fingerprint, long place) {
         long hash = hash(fingerprint);
         shard(hash).add(hash, fingerprint, place);
     }
 
-    /** From now on nothing counts as touched. */
+    /** Starts a new epoch, in which no entry is touched yet. */
     synchronized void nextEpoch() {
         epoch = (epoch + EPOCH_STEP) & EPOCH_MASK;
     }
@@ -79,13 +83,13 @@ final class ChunkIndex {
         shard(hash).touchAll(hash, fingerprint);
     }
 
-    /** Whether a record is here and touched. */
+    /** Returns whether a record is indexed and touched in the current epoch. */
     boolean isTouched(long fingerprint, long place) {
         long hash = hash(fingerprint);
         return shard(hash).isTouched(hash, fingerprint, place);
     }
 
-    /** Whether a record is here. */
+    /** Returns whether a record is indexed. */
     boolean contains(long fingerprint, long place) {
         long hash = hash(fingerprint);
         return shard(hash).contains(hash, fingerprint, place);
@@ -103,22 +107,22 @@ final class ChunkIndex {
         return shard(hash).removeUntouched(hash, fingerprint, place);
     }
 
-    /** The record lies elsewhere now; false if it was removed meanwhile. */
+    /** Updates a record's place. Returns false if the entry was removed concurrently. */
     boolean move(long fingerprint, long from, long to) {
         long hash = hash(fingerprint);
         return shard(hash).set(hash, fingerprint, from, to);
     }
 
-    /** Makes room for so many chunks at once, which is faster than growing. */
+    /** Allocates capacity for this many chunks at once, which is faster than growing. */
     void reserve(long chunks) {
-        // A little more than a shard's share, since shares differ.
+        // Slightly more than the average, because shards fill unevenly.
         long each = chunks / shards.length;
         for (Shard shard : shards) {
             shard.reserve(Math.toIntExact(each + each / 16));
         }
     }
 
-    /** Bytes of memory. */
+    /** Returns the memory use in bytes. */
     long bytes() {
         long sum = 0;
         for (Shard shard : shards) {
@@ -143,7 +147,7 @@ final class ChunkIndex {
         return shards[(int) (hash >>> (Long.SIZE - SHARD_BITS))];
     }
 
-    /** A hash table of its own. */
+    /** An independent hash table with its own lock. */
     private final class Shard {
         /** Pairs of fingerprint and place; a place of 0 is a free slot. */
         private long[] slots = new long[2 * FIRST_SLOTS];
@@ -211,7 +215,7 @@ final class ChunkIndex {
             return -1;
         }
 
-        /** Frees a slot: entries behind it that would no longer be found move up. */
+        /** Frees a slot, and shifts back the following entries that probing would otherwise miss. */
         private void close(int slot) {
             int gap = slot;
             for (int i = next(gap); slots[i + 1] != 0; i = next(i)) {
@@ -273,7 +277,7 @@ final class ChunkIndex {
             slots[i + 1] = place;
         }
 
-        /** By the 32 bits of the hash behind those that chose the shard, scaled to the capacity. */
+        /** Returns the first slot to probe: the 32 hash bits after the shard bits, scaled to the capacity. */
         private int home(long hash) {
             long bits = (hash << SHARD_BITS) >>> Integer.SIZE;
             return (int) ((bits * capacity()) >>> Integer.SIZE) << 1;

@@ -3,7 +3,7 @@ package dev.stardust.chunk.store;
 import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 
-/** A chunk that something refers to is not there. */
+/** Signals that a referenced chunk is not in the chunk store. */
 public final class ChunkMissingException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -4,15 +4,15 @@ import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** Where chunks are written to: a local store, or the ring. Implementations are thread safe. */
+/** A destination for chunks: a local chunk store, or the cluster's distributed one. Implementations are thread safe. */
 public interface ChunkSink {
     /**
-     * Stores a chunk unless it is there already. Durable only after {@link #sync()}.
+     * Stores a chunk unless it is already stored. It is durable only after {@link #sync()}.
      *
-     * @param id the BLAKE3 hash of the bytes, which the caller has computed
-     * @param raw the bytes between position and limit, 1..65536; not kept after the call, position unchanged; a direct
-     *     buffer saves a copy
-     * @return the bytes it now takes up that it did not before, or 0 when the chunk was there
+     * @param id the BLAKE3 hash of the bytes, computed by the caller
+     * @param raw the remaining bytes, 1..65536; the buffer is neither retained nor modified, and a direct buffer
+     *     saves a copy
+     * @return the bytes that the store grew by, or 0 if the chunk was already stored
      */
     int put(ChunkId id, ByteBuffer raw) throws IOException;
 

@@ -3,13 +3,13 @@ package dev.stardust.chunk.store;
 import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 
-/** Where chunks are read from: a local store, or the ring. */
+/** A source of chunks: a local chunk store, or the cluster's distributed one. */
 @FunctionalInterface
 public interface ChunkSource {
     /**
-     * The raw bytes of a chunk, verified against its id.
+     * Returns a chunk's uncompressed bytes, verified against its id.
      *
-     * @throws ChunkMissingException when it is nowhere to be found
+     * @throws ChunkMissingException if the chunk cannot be found
      */
     byte[] fetch(ChunkId id) throws IOException;
 }

@@ -24,12 +24,12 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.IntPredicate;
 
 /**
- * The chunks of one host, in append-only segment files of one folder that this process alone owns. Every chunk is
- * stored once. Thread safe. At opening the index is filled from those
- * beside the segments, or by scans.
+ * One host's content-addressed chunk store. It keeps each chunk once, in append-only segment files in a directory that
+ * this process locks. On opening, it loads its index from the segments' index files, or by scanning the segments.
+ * Thread safe.
  *
- * <p>What was put before {@link #sync()} returned survives a crash and a power cut. A full disk fails the put that
- * meets it and nothing else. A failed fsync is final: the store then takes nothing more.
+ * <p>Chunks written before {@link #sync()} returned survive a crash or power failure. A full disk fails only the
+ * affected put. After a failed fsync, the store accepts no more writes.
  */
 public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** No segment file grows beyond this. */
@@ -45,10 +45,10 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private final Writers writers = new Writers();
     private final Quarantine quarantine;
 
-    /** Held for reading by every operation, for writing to close files. */
+    /** Every operation holds the read lock. Closing files takes the write lock. */
     private final ReentrantReadWriteLock life = new ReentrantReadWriteLock();
 
-    /** Held for reading by whoever notes places of chunks, for writing while chunks change their places. */
+    /** Callers that record chunk locations hold the read lock. Moving chunks takes the write lock. */
     private final ReentrantReadWriteLock layout = new ReentrantReadWriteLock();
 
     private final ReentrantLock collecting = new ReentrantLock();
@@ -65,16 +65,17 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /**
-     * Opens the store in {@code folder}, which is created when it is not there. Torn tails of a crash are cut off.
+     * Opens the store in {@code folder}, creating the directory if needed. Truncates incomplete records that a crash
+     * left.
      *
-     * @throws UnsupportedVersionException when a newer release wrote it
-     * @throws IOException when another process has it open, or segments of another store lie in it
+     * @throws UnsupportedVersionException if a newer release wrote the store
+     * @throws IOException if another process has it open, or the directory holds segments of another store
      */
     public static ChunkStore open(Path folder) throws IOException {
         return open(folder, SEGMENT_BYTES, FileOpener.REAL);
     }
 
-    /** As {@link #open(Path)}, with segments of another size at most, on such a disk. */
+    /** Like {@link #open(Path)}, with a custom segment size limit and file opener. */
     public static ChunkStore open(Path folder, int segmentBytes, FileOpener opener) throws IOException {
         DurableFolder.create(folder);
         FolderLock lock = new FolderLock(folder);
@@ -86,12 +87,14 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** The id this store was made with; every segment carries it. */
+    /** Returns the store's id, which every segment header contains. */
     public UUID uuid() {
         return segments.uuid();
     }
 
-    /** With what level chunks are compressed from now on; see {@link ChunkCodec#requireLevel}. Those that are here stay. */
+    /**
+     * Sets the zstd level for new chunks; see {@link ChunkCodec#requireLevel}. Existing chunks are not recompressed.
+     */
     public ChunkStore compressing(int level) {
         zstdLevel = ChunkCodec.requireLevel(level);
         return this;
@@ -102,7 +105,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return zstdLevel;
     }
 
-    /** The folder of the segments. */
+    /** Returns the directory of the segment files. */
     public Path folder() {
         return folder;
     }
@@ -114,13 +117,16 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return id;
     }
 
-    /** Begins to write: see {@link WriterLease}. */
+    /** Acquires a lease that protects a writer's chunks from garbage collection; see {@link WriterLease}. */
     public WriterLease lease() {
         long began = writers.begin();
         return new WriterLease(this, () -> writers.end(began));
     }
 
-    /** {@inheritDoc} Outside of a {@link #lease()} the chunk stays only if a root names it when a collection begins. */
+    /**
+     * {@inheritDoc} Without a {@link #lease()}, the chunk survives a garbage collection only if a root references it
+     * when the collection starts.
+     */
     @Override
     public int put(ChunkId id, ByteBuffer raw) throws IOException {
         enter();
@@ -133,10 +139,10 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /**
-     * Stores a chunk that came in its stored form from another host.
+     * Stores a chunk that another host sent in its stored form.
      *
-     * @return as {@link #put(ChunkId, ByteBuffer)}
-     * @throws CorruptChunkException when its bytes do not hash to its id
+     * @return the same as {@link #put(ChunkId, ByteBuffer)}
+     * @throws CorruptChunkException if its bytes do not hash to its id
      */
     public int put(StoredChunk chunk) throws IOException {
         enter();
@@ -151,7 +157,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** {@inheritDoc} Its record's header is looked at, its content is not. */
+    /** {@inheritDoc} Checks the record's header, but not its content. */
     @Override
     public boolean has(ChunkId id) throws IOException {
         enter();
@@ -162,12 +168,14 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** Where the chunk lies now. */
+    /** Returns the chunk's current location. */
     public Optional<ChunkLocation> locate(ChunkId id) throws IOException {
         return locate(id, false);
     }
 
-    /** Where it lies, for an {@code ExtentMap}: a collection that is under way leaves it there. */
+    /**
+     * Returns the chunk's location for an {@code ExtentMap}, and protects the chunk from a running garbage collection.
+     */
     public Optional<ChunkLocation> locateToKeep(ChunkId id) throws IOException {
         return locate(id, true);
     }
@@ -189,13 +197,13 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** What is made of a chunk that was read. */
+    /** Converts a chunk that was read. */
     @FunctionalInterface
     private interface Use<T> {
         T of(StoredChunk chunk) throws CorruptChunkException;
     }
 
-    /** Reads a chunk. One that is damaged goes into quarantine, so that it is put again where somebody has it. */
+    /** Reads a chunk. A damaged chunk is quarantined, so that a later put can store a good copy. */
     private <T> T sound(Hit hit, Use<T> use) throws IOException {
         try {
             return use.of(hit.read());
@@ -211,9 +219,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /**
-     * The raw bytes of a chunk, verified, or empty when it is not here.
+     * Returns a chunk's verified, uncompressed bytes, or empty if it is not stored.
      *
-     * @throws CorruptChunkException when it is damaged; from then on it counts as not here
+     * @throws CorruptChunkException if it is damaged; afterwards it is treated as missing
      */
     public Optional<byte[]> get(ChunkId id) throws IOException {
         enter();
@@ -246,7 +254,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** A chunk in its stored form, to send it to another host, or empty when it is not here. */
+    /** Returns a chunk in its stored form, for sending to another host, or empty if it is not stored. */
     public Optional<StoredChunk> getStored(ChunkId id) throws IOException {
         enter();
         try {
@@ -268,7 +276,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return get(id).orElseThrow(() -> new ChunkMissingException(id));
     }
 
-    /** {@inheritDoc} There is nowhere to bring them from: it fails if one is missing. */
+    /** {@inheritDoc} A local store cannot fetch anything, so this fails if a chunk is missing. */
     @Override
     public CompletionStage<Void> bring(Collection<ChunkId> ids) {
         try {
@@ -294,7 +302,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         pins.computeIfPresent(id, (k, n) -> n == 1 ? null : n - 1);
     }
 
-    /** Whether somebody has pinned this chunk. */
+    /** Returns whether the chunk is pinned. */
     public boolean pinned(ChunkId id) {
         return pins.containsKey(id);
     }
@@ -309,17 +317,17 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** How often the disk was synced for {@link #sync()}. */
+    /** Returns the number of fsync calls that {@link #sync()} has caused. */
     long syncs() {
         return ledger.syncs();
     }
 
-    /** What the store holds now. */
+    /** Returns the store's current statistics. */
     public StoreStats stats() {
         return ledger.stats();
     }
 
-    /** Syncs, closes the files and frees the folder. */
+    /** Syncs and closes the files, and unlocks the directory. */
     @Override
     public void close() throws IOException {
         life.writeLock().lock();
@@ -339,7 +347,10 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** The sound record of a chunk, or null. One whose header is damaged counts as absent, so that a put heals it. */
+    /**
+     * Returns a chunk's record, or null. A record with a damaged header is treated as missing, so that a put repairs
+     * it.
+     */
     private Hit find(ChunkId id) throws IOException {
         for (int nth = 0; ; nth++) {
             long place = index.find(id, nth);
@@ -355,20 +366,21 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** Whether the chunk is here, for good as far as a collection that runs is concerned. */
+    /** Returns whether the chunk is stored, and protects it from a running garbage collection. */
     private boolean keep(ChunkId id) throws IOException {
         Hit hit = find(id);
         return hit != null && index.touch(ChunkIndex.fingerprint(id), hit.place);
     }
 
     /**
-     * Gives the space back of chunks that neither the root nor a pin needs. Reading and writing goes on meanwhile; writers that
-     * hold a lease from before are waited for. It may be interrupted, or die, at any point.
+     * Runs garbage collection: frees the chunks that are neither referenced by the root nor pinned. It waits for
+     * writers that already hold a lease, but reads and writes continue. It is safe to interrupt or crash at any point.
      *
-     * @param root all that is kept here; asked once no writer is left that began before the collection
-     * @param held whether somebody reads a segment by {@link ChunkLocation}s that he noted ({@link #locating})
-     * @param dryRun only tells what would be freed
-     * @throws IOException when another collection runs, the root cannot be read, or the disk fails; nothing is lost then
+     * @param root lists all chunks to keep; called once all earlier writers have finished
+     * @param held tests whether a reader uses recorded {@link ChunkLocation}s in a segment ({@link #locating})
+     * @param dryRun only report how much would be freed
+     * @throws IOException if another collection is running, the root cannot be read, or the disk fails; no data is
+     *     lost
      */
     public SweepReport collect(Root root, IntPredicate held, boolean dryRun) throws IOException {
         return alone(() -> {
@@ -377,7 +389,8 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
                 writers.awaitEarlier();
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new InterruptedIOException("interrupted while writers of earlier are at work");
+                throw new InterruptedIOException(
+                        "garbage collection was interrupted while waiting for earlier writes to finish");
             }
             root.forEach(this, id -> index.touchAll(ChunkIndex.fingerprint(id)));
             pins.keySet().forEach(id -> index.touchAll(ChunkIndex.fingerprint(id)));
@@ -385,12 +398,12 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         });
     }
 
-    /** Is another once a collection has begun. */
+    /** Returns a number that changes whenever a garbage collection starts. */
     public long epoch() {
         return writers.epoch();
     }
 
-    /** Begins a collection in steps; fails while one frees space. */
+    /** Starts a stepwise garbage collection. Fails while another collection is freeing space. */
     public Marking mark() throws IOException {
         return alone(() -> new Marking(this, index, ledger, writers));
     }
@@ -403,7 +416,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     <T> T alone(Collecting<T> step) throws IOException {
         if (!collecting.tryLock()) {
-            throw new IOException("a collection of this chunk store runs already: wait for its end");
+            throw new IOException("garbage collection is already running in this chunk store: wait for it to finish");
         }
         try {
             enter();
@@ -418,20 +431,21 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return pins.keySet();
     }
 
-    /** Is told how far a scrub is. */
+    /** Receives the progress of a scrub. */
     @FunctionalInterface
     public interface ScrubListener {
-        /** A segment is checked, and what was found damaged there is in quarantine. The next scrub may begin behind it. */
+        /**
+         * Called when a segment is checked and its damaged records are quarantined. A later scrub may resume after it.
+         */
         void checked(int segment) throws IOException;
     }
 
     /**
-     * Reads all chunks from the disk and checks that each holds the bytes its id is the hash of. One that is damaged is
-     * put into quarantine, durably: it counts as absent, so that the next put of the chunk heals it. Reading and writing
-     * go on meanwhile.
+     * Reads all chunks from the disk and verifies their hashes. A damaged chunk is durably quarantined and treated as
+     * missing, so that the next put of that chunk repairs it. Reads and writes continue during the scrub.
      *
-     * @param from number of the segment to begin with, 0 for all
-     * @param bytesPerSecond how much is read at most, 0 for no limit
+     * @param from the number of the first segment to check; 0 for all
+     * @param bytesPerSecond the read rate limit; 0 for none
      */
     public ScrubReport scrub(int from, long bytesPerSecond, ScrubListener listener) throws IOException {
         Scrubber scrubber = new Scrubber(this, index, new Pace(bytesPerSecond));
@@ -448,7 +462,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return scrubber.report();
     }
 
-    /** Notes places of chunks: while {@code noting} runs no chunk changes its place. */
+    /** Runs {@code noting} while no chunk can move, so that it can safely record chunk locations. */
     public void locating(Noting noting) throws IOException {
         layout.readLock().lock();
         try {
@@ -458,33 +472,33 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** See {@link #locating}. */
+    /** An action that records chunk locations; see {@link #locating}. */
     @FunctionalInterface
     public interface Noting {
         void run() throws IOException;
     }
 
-    /** For a {@link Sweeper}: held while it changes places. */
+    /** Returns the lock that a {@link Sweeper} holds while it moves chunks. */
     Lock layout() {
         return layout.writeLock();
     }
 
-    /** Whether a segment is here. */
+    /** Returns whether a segment exists. */
     boolean has(int segment) {
         return segments.file(segment) != null;
     }
 
-    /** The records of a segment, as of now. */
+    /** Returns a snapshot of a segment's records. */
     SegmentIndex records(int number) throws IOException {
         return ledger.records(number);
     }
 
-    /** The numbers of its segments. */
+    /** Returns the numbers of all segments. */
     public List<Integer> segmentNumbers() {
         return segments.numbers();
     }
 
-    /** The chunks in a segment, but for those whose head is damaged. */
+    /** Returns the chunks in a segment, except those with a damaged record header. */
     public List<ChunkId> chunksIn(int segment) throws IOException {
         enter();
         try {
@@ -503,14 +517,14 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** For a {@link Sweeper}: begins a new segment, so that the last one is full. */
+    /** For a {@link Sweeper}: starts a new segment, so that the current one can be swept. */
     void roll() throws IOException {
         ledger.roll();
     }
 
     /**
-     * For a {@link Sweeper}: cuts off what is untouched at the end of the segment that is written; gives its bytes. That is
-     * what an import leaves that a full disk ended, and takes no space.
+     * For a {@link Sweeper}: truncates the untouched records at the end of the active segment, and returns their size.
+     * An import that filled the disk leaves such records, and truncating them needs no free space.
      */
     long cutTail() throws IOException {
         life.writeLock().lock();
@@ -521,7 +535,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** For a {@link Sweeper}: appends a chunk anew; gives its bytes. */
+    /** For a {@link Sweeper}: copies a record to the active segment, and returns its size. */
     int appendAgain(SegmentFile from, int offset, long place) throws IOException {
         enter();
         try {
@@ -531,7 +545,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /** For a {@link Sweeper}: deletes a segment whose chunks are elsewhere or not needed. */
+    /** For a {@link Sweeper}: deletes a segment whose chunks were all moved or are garbage. */
     void removeSegment(int number, SegmentIndex records) throws IOException {
         life.writeLock().lock();
         try {

@@ -8,16 +8,16 @@ import java.util.Collection;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A place that keeps chunks: the store of this host, the ring of all hosts, or one that is further away. Each chunk that it hands
- * out was checked against its id. Implementations are thread safe.
+ * A storage tier for chunks: this host's store, the cluster's distributed store, or a more remote source. Every chunk
+ * that it returns is verified against its id. Implementations are thread safe.
  */
 public interface ChunkTier extends ChunkSource, ChunkSink, ChunkReader {
-    /** Whether the chunk can be read at once; if so, a collection that runs will not take it. */
+    /** Returns whether the chunk is available without fetching. If so, a running garbage collection will keep it. */
     boolean has(ChunkId id) throws IOException;
 
     /**
-     * Brings chunks from wherever they are. Never blocks. Completes when it has all of them; fails in words for the user, and
-     * then has those that it could get.
+     * Fetches chunks into this tier without blocking. The stage completes when all are present. On failure, its message
+     * is meant for the user, and the chunks fetched so far are kept.
      */
     CompletionStage<?> bring(Collection<ChunkId> ids);
 
@@ -30,9 +30,12 @@ public interface ChunkTier extends ChunkSource, ChunkSink, ChunkReader {
         NativeBuffer.copy(raw, 0, address, rawLength);
     }
 
-    /** Keeps a chunk on this host for somebody who needs it, whether a root names it or not; counted. Returns whether it is here. */
+    /**
+     * Protects a chunk on this host from garbage collection, even if no root references it. Pins are counted. Returns
+     * whether the chunk is present.
+     */
     boolean pin(ChunkId id) throws IOException;
 
-    /** Takes one {@link #pin} back. */
+    /** Releases one {@link #pin}. */
     void unpin(ChunkId id);
 }

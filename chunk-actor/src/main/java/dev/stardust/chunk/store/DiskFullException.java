@@ -3,7 +3,7 @@ package dev.stardust.chunk.store;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** No space is left where a file must grow. What was stored before is untouched. */
+/** Signals that the host's disk has no space for a write. Previously stored data is intact. */
 public final class DiskFullException extends IOException {
     private static final long serialVersionUID = 1L;
 

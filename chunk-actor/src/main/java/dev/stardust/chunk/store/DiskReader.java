@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
-/** Reads a file from the disk and not from the cache, in ascending order, where the file system can do that. */
+/** Reads a file sequentially with direct I/O, bypassing the page cache, if the file system supports that. */
 final class DiskReader implements AutoCloseable {
     private static final int ALIGNMENT = 4096;
     private static final int WINDOW_BYTES = 2 << 20;
@@ -27,7 +27,7 @@ final class DiskReader implements AutoCloseable {
         return direct != null ? new DiskReader(direct, true) : new DiskReader(NativeFile.openRead(path), false);
     }
 
-    /** Whether the cache is passed by. */
+    /** Returns whether reads bypass the page cache. */
     boolean pastCache() {
         return pastCache;
     }
@@ -37,7 +37,10 @@ final class DiskReader implements AutoCloseable {
         return diskBytes;
     }
 
-    /** The bytes from {@code position} on: {@code length}, less at the end of the file; valid until the next call. */
+    /**
+     * Returns {@code length} bytes from {@code position}, or fewer at the end of the file. They are valid until the
+     * next call.
+     */
     ByteBuffer read(long position, int length) throws IOException {
         if (position < begin || position + length > begin + filled) {
             begin = position & -ALIGNMENT;
@@ -54,7 +57,7 @@ final class DiskReader implements AutoCloseable {
                 .order(window.buffer().order());
     }
 
-    /** A read of unaligned length was the file's last; another from there would be refused. */
+    /** A read of unaligned length means end of file. Direct I/O would reject another read from that position. */
     private void fill() throws IOException {
         long n;
         do {

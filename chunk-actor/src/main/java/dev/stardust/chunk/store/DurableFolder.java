@@ -4,11 +4,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Makes folders that are still there after a power cut. */
+/** Creates directories durably, so that they survive a power failure. */
 public final class DurableFolder {
     private DurableFolder() {}
 
-    /** Makes a folder and those above it as far as they are not there; gives it back. */
+    /** Creates a directory and its missing parents, and returns it. */
     public static Path create(Path folder) throws IOException {
         if (!Files.isDirectory(folder)) {
             Path parent = folder.toAbsolutePath().getParent();

@@ -5,9 +5,9 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** How a system reads and writes a file; {@link NativeFile} tells what each call does. */
+/** The platform-specific file operations behind {@link NativeFile}, which documents them. */
 interface FileAccess extends AutoCloseable {
-    /** In the way of this host, with flags of open(2). */
+    /** Opens a file with this platform's implementation, using the flags of open(2). */
     static FileAccess open(Path path, int flags) throws IOException {
         return HostSystem.IS_LINUX ? new LinuxFile(path, flags) : new JavaFile(path, flags);
     }

@@ -3,7 +3,7 @@ package dev.stardust.chunk.store;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** How a store opens its segment files; tests put failing disks here. */
+/** Opens a chunk store's segment files. Tests replace it to simulate failing disks. */
 public interface FileOpener {
     FileOpener REAL = new FileOpener() {
         @Override

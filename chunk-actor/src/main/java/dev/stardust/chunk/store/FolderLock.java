@@ -7,7 +7,9 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** Lets one process own a folder. The kernel frees the lock when the process ends, however it ends. */
+/**
+ * An exclusive lock on a chunk store's directory. The kernel releases it when the process exits, even after a crash.
+ */
 final class FolderLock implements AutoCloseable {
     private final FileChannel channel;
 
@@ -15,8 +17,8 @@ final class FolderLock implements AutoCloseable {
         channel = FileChannel.open(folder.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         if (!tryLock()) {
             channel.close();
-            throw new IOException("the chunk store in " + folder + " is in use by another process:"
-                    + " stop that node, or give this one another data folder");
+            throw new IOException("the chunk store in " + folder
+                    + " is in use by another process: stop that process, or use another data directory");
         }
     }
 

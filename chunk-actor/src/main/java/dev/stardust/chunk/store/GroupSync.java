@@ -5,9 +5,8 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Lets many threads share one fsync: whoever comes first syncs for all that wrote before it started, the others wait.
- * After a failed fsync the kernel may have dropped the data and would call the next one a success, so a failure is
- * final.
+ * Group commit: lets many threads share one fsync. The first thread syncs all earlier writes while the others wait. A
+ * failure is permanent, because after a failed fsync the kernel may drop the data and report success for the next one.
  */
 final class GroupSync {
     /** Makes all writes so far durable and returns how many there were. */
@@ -53,7 +52,7 @@ final class GroupSync {
             if (failure != null) {
                 throw new IOException(
                         "the chunk store could not sync its data (" + failure.getMessage()
-                                + ") and takes no more: check the disk, then restart the node",
+                                + ") and accepts no more writes: check the disk, then restart the node",
                         failure);
             }
         } finally {
@@ -71,7 +70,7 @@ final class GroupSync {
         }
     }
 
-    /** How often the disk was synced. */
+    /** Returns the number of fsync calls so far. */
     long syncs() {
         lock.lock();
         try {

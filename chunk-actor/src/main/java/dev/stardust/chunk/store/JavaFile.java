@@ -19,11 +19,14 @@ import java.util.concurrent.ThreadLocalRandom;
 import jnr.constants.platform.OpenFlags;
 import org.agrona.UnsafeApi;
 
-/** By Java's channels, on any system: the asynchronous kind, which an interrupt does not close. It knows of no holes. */
+/**
+ * Implements file access with Java NIO, for any platform. It uses an asynchronous channel, because an interrupt does
+ * not close that. It cannot find or punch holes.
+ */
 final class JavaFile implements FileAccess {
     private static final int PIECE_BYTES = 256 << 10;
 
-    /** Locks are on bytes that no file has: on Windows they keep others from reading. */
+    /** Locks cover bytes far beyond any file's end, because on Windows a lock blocks other readers. */
     private static final long LOCKS_AT = 1L << 61;
 
     private final Path path;
@@ -76,7 +79,7 @@ final class JavaFile implements FileAccess {
                 await(channel.write(rest, position + rest.position()), "write");
             }
         } catch (IOException e) {
-            // Java tells the cause in the system's language alone.
+            // Java reports the cause only as localized text, so check the free space instead.
             throw folder().getUsableSpace() < PIECE_BYTES ? new DiskFullException(path) : e;
         }
     }
@@ -85,7 +88,7 @@ final class JavaFile implements FileAccess {
         return new byte[(int) Math.min(length, PIECE_BYTES)];
     }
 
-    /** Only where something is, or a guest that trims its disk would fill the host's. */
+    /** Writes zeros only over non-zero data. Otherwise a guest that trims its disk would fill the host's disk. */
     @Override
     public void punchHole(long position, long length) throws IOException {
         byte[] zeros = piece(length);
@@ -145,7 +148,7 @@ final class JavaFile implements FileAccess {
         }
     }
 
-    /** A byte of its own: within one JVM not even shared locks may overlap. */
+    /** Locks a random byte, because within one JVM even shared locks must not overlap. */
     @Override
     public boolean tryLockShared() throws IOException {
         return tryLock(LOCKS_AT + ThreadLocalRandom.current().nextLong(LOCKS_AT), 1, true);

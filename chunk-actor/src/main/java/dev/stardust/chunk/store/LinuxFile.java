@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import jnr.constants.platform.Errno;
 import jnr.constants.platform.OpenFlags;
 
-/** By Linux's own calls. */
+/** Implements file access with Linux system calls. */
 final class LinuxFile implements FileAccess {
     private static final int SEEK_END = 2;
     private static final int SEEK_DATA = 3;
@@ -76,7 +76,7 @@ final class LinuxFile implements FileAccess {
         if (length > 0) {
             checked(
                     Posix.LIBC.fallocate(fd(), PUNCH_HOLE_KEEP_SIZE, position, length),
-                    "cannot give back space (which takes ext4, XFS, Btrfs or tmpfs) in");
+                    "cannot punch a hole (this needs ext4, XFS, Btrfs or tmpfs) to free space in");
         }
     }
 
@@ -89,7 +89,7 @@ final class LinuxFile implements FileAccess {
 
     @Override
     public void statfs(long address) throws IOException {
-        checked(Posix.LIBC.fstatfs(fd(), address), "cannot find the space left for");
+        checked(Posix.LIBC.fstatfs(fd(), address), "cannot determine the free space for");
     }
 
     @Override

@@ -4,8 +4,8 @@ import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 
 /**
- * A collection in steps, for a store whose chunks other hosts name too. What is put or asked for from its beginning on stays. A later one
- * takes its place.
+ * A stepwise mark-and-sweep garbage collection, for a store whose chunks other hosts also reference. Chunks that are
+ * written or looked up after it starts are kept. Starting another collection supersedes this one.
  */
 public final class Marking {
     private final ChunkStore store;
@@ -23,7 +23,7 @@ public final class Marking {
         epoch = writers.epoch();
     }
 
-    /** Writers that have begun by now count as earlier ones. */
+    /** Makes {@link #isSettled} also wait for the writers that have started up to now. */
     public void hold() throws IOException {
         epoch = store.alone(() -> {
             requireLatest();
@@ -34,26 +34,28 @@ public final class Marking {
 
     private void requireLatest() throws IOException {
         if (writers.epoch() != epoch) {
-            throw new IOException("another collection has begun meanwhile");
+            throw new IOException("this garbage collection was superseded by a newer one");
         }
     }
 
-    /** Whether all earlier writers have ended. */
+    /** Returns whether all earlier writers have finished. */
     public boolean isSettled() {
         return !writers.anyEarlier();
     }
 
-    /** Keeps a chunk. */
+    /** Marks a chunk as live. */
     public void keep(ChunkId id) {
         index.touchAll(ChunkIndex.fingerprint(id));
     }
 
-    /** Gives the space of all others back, in their places. */
+    /** Frees all unmarked chunks by punching holes, without moving any chunk. */
     public SweepReport free() throws IOException {
         return store.alone(() -> {
             requireLatest();
             if (!isSettled()) {
-                throw new IOException("writers of before it are still at work");
+                throw new IOException(
+                        "cannot free chunks yet: writes that started before the garbage collection are still in"
+                                + " progress");
             }
             store.pins().forEach(this::keep);
             return new Puncher(store, index, ledger).punch();

@@ -12,19 +12,20 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * What a store's owner tells those who read its segments by places of a chunk that they found damaged: a file {@code mended/ID} beside
- * the segments. Only a hint, and not durable: what is read at its place is verified as ever, and who finds none asks again.
+ * The result of a chunk repair, which the node publishes in a file {@code mended/ID} next to the segments. Workers read
+ * segments by recorded locations, and learn a repaired chunk's new location from it. The note is only a hint and is not
+ * durable: the chunk is still verified on read, and a worker that finds no note asks again.
  *
- * @param segment where the chunk lies now; -1 if no good copy was found
- * @param offset of its record there
- * @param serial is another in each note, so that an answer can be told from the one before
+ * @param segment the segment that now holds the chunk; -1 if no good copy was found
+ * @param offset the record's offset in that segment
+ * @param serial a random value that distinguishes this note from earlier ones
  */
 public record MendNote(int segment, int offset, long serial) {
     private static final String FOLDER = "mended";
     private static final int NOWHERE = -1;
     private static final int BYTES = 16;
 
-    /** One that tells of that place, or that there is none. */
+    /** Creates a note for a location, or for "no good copy" if the location is empty. */
     public static MendNote of(Optional<ChunkLocation> place) {
         long serial = ThreadLocalRandom.current().nextLong();
         return place.map(at -> new MendNote(at.segment(), at.offset(), serial))
@@ -36,7 +37,7 @@ public record MendNote(int segment, int offset, long serial) {
         return segment != NOWHERE;
     }
 
-    /** Puts it in the place of the chunk's last one. */
+    /** Writes this note, replacing the chunk's previous one. */
     public void write(Path segments, ChunkId id) throws IOException {
         Path file = Files.createDirectories(segments.resolve(FOLDER)).resolve(id.hex());
         ByteBuffer bytes = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);

@@ -10,22 +10,22 @@ import java.nio.file.Path;
 import jnr.constants.platform.OpenFlags;
 
 /**
- * A file read and written at positions, straight from and to native addresses. Unlike a {@code FileChannel} it is not
- * closed by an interrupted thread, and copies nothing.
+ * A file with positional reads and writes directly to and from native memory. Unlike a {@code FileChannel}, it copies
+ * nothing and is not closed when a thread is interrupted.
  *
- * <p>Reads and writes may run at once. Closing it while one runs is the caller's mistake.
+ * <p>Reads and writes may run concurrently. The caller must not close the file while one is running.
  */
 public class NativeFile implements AutoCloseable {
     /** Bytes of a {@code struct statfs}. */
     public static final int STATFS_BYTES = 120;
 
-    /** Where it has the size of a block, the number of all, and that of those which are left. */
+    /** The offsets in {@code struct statfs} of the block size, the total blocks and the available blocks. */
     public static final int BLOCK_BYTES_AT = 8;
 
     public static final int BLOCKS_AT = 16;
     public static final int AVAILABLE_AT = 32;
 
-    /** Of x86-64 ({@code asm-generic/fcntl.h}). */
+    /** The value on x86-64 ({@code asm-generic/fcntl.h}). */
     private static final int O_DIRECT = 0x4000;
 
     private final Path path;
@@ -41,7 +41,9 @@ public class NativeFile implements AutoCloseable {
         return new NativeFile(path, OpenFlags.O_RDONLY.intValue());
     }
 
-    /** Opens an existing file for reading past the cache, in aligned blocks; null where the file system cannot do that. */
+    /**
+     * Opens an existing file for direct I/O in aligned blocks. Returns null if the file system does not support that.
+     */
     static NativeFile openDirect(Path path) throws IOException {
         try {
             return HostSystem.IS_LINUX ? new NativeFile(path, OpenFlags.O_RDONLY.intValue() | O_DIRECT) : null;
@@ -66,7 +68,7 @@ public class NativeFile implements AutoCloseable {
         return OpenFlags.O_RDWR.intValue() | OpenFlags.O_CREAT.intValue() | OpenFlags.O_EXCL.intValue();
     }
 
-    /** Makes the names in a folder durable: files created, renamed or deleted in it before. */
+    /** Syncs a directory, so that earlier creations, renames and deletions in it are durable. */
     public static void syncDirectory(Path folder) throws IOException {
         if (HostSystem.IS_LINUX) {
             LinuxFile.syncFolder(folder);
@@ -75,21 +77,26 @@ public class NativeFile implements AutoCloseable {
         }
     }
 
-    /** Its path as it was opened. */
+    /** Returns the path with which the file was opened. */
     public Path path() {
         return path;
     }
 
-    /** Its length in bytes. */
+    /** Returns the file's length in bytes. */
     public long size() throws IOException {
         return access.size();
     }
 
-    /** Reads exactly {@code length} bytes. @throws EOFException when the file ends before */
+    /**
+     * Reads exactly {@code length} bytes.
+     *
+     * @throws EOFException if the file ends earlier
+     */
     public void read(long position, long address, long length) throws IOException {
         long done = readUpTo(position, address, length);
         if (done < length) {
-            throw new EOFException(path + " ends at " + (position + done) + ", before " + (position + length));
+            throw new EOFException("unexpected end of " + path + ": it ends at byte " + (position + done) + ", but "
+                    + (position + length) + " bytes are needed");
         }
     }
 
@@ -117,25 +124,26 @@ public class NativeFile implements AutoCloseable {
     }
 
     /**
-     * Makes a range zero and gives the space of its whole blocks back; the size stays. It is durable as a write is.
+     * Zeroes a range and frees its whole blocks, without changing the file's size. Like a write, it is durable after a
+     * sync.
      *
-     * @throws IOException also when the file system knows no holes
+     * @throws IOException also if the file system does not support holes
      */
     public void punchHole(long position, long length) throws IOException {
         access.punchHole(position, length);
     }
 
     /**
-     * Returns when all written data, and the size, is on stable storage (fdatasync).
+     * Returns when all written data and the file's size are on stable storage (fdatasync).
      *
-     * @throws IOException and never a {@link DiskFullException}, which may be tried again: the kernel forgets what it could not
-     *     write
+     * @throws IOException on failure, but never the retryable {@link DiskFullException}: the kernel discards the
+     *     data that it could not write
      */
     public void sync() throws IOException {
         access.sync();
     }
 
-    /** Writes to that address what the kernel says of the file system (statfs(2)). */
+    /** Writes the file system's {@code struct statfs} to {@code address}. */
     public void statfs(long address) throws IOException {
         access.statfs(address);
     }
@@ -145,17 +153,20 @@ public class NativeFile implements AutoCloseable {
         access.truncate(size);
     }
 
-    /** Maps the whole file, which stays mapped when this is closed, and must not be cut short meanwhile. */
+    /** Maps the whole file. The mapping survives closing the file, and the file must not be truncated while mapped. */
     public MappedMemory map(boolean writable) throws IOException {
         return access.map(writable);
     }
 
-    /** Locks the file against other openings that lock it (flock), until it is closed. Returns whether it could. */
+    /**
+     * Tries to take an exclusive advisory lock (flock), which is held until the file is closed. Returns whether it
+     * succeeded.
+     */
     public boolean tryLock() throws IOException {
         return access.tryLock();
     }
 
-    /** As {@link #tryLock}, but beside others that lock it so. */
+    /** Like {@link #tryLock}, but takes a shared lock. */
     public boolean tryLockShared() throws IOException {
         return access.tryLockShared();
     }
@@ -165,7 +176,10 @@ public class NativeFile implements AutoCloseable {
         return access.nextData(position);
     }
 
-    /** The first position at or after {@code position}, which is inside the file, that is in a hole or its end. */
+    /**
+     * Returns the first hole at or after {@code position}, which must be inside the file. The end of the file counts as
+     * a hole.
+     */
     public long nextHole(long position) throws IOException {
         return access.nextHole(position);
     }

@@ -3,7 +3,7 @@ package dev.stardust.chunk.store;
 import java.io.InterruptedIOException;
 import java.util.concurrent.TimeUnit;
 
-/** Keeps work below a rate, by pauses. */
+/** A rate limiter that sleeps to keep a transfer below a given number of bytes per second. */
 public final class Pace {
     private final double bytesPerNs;
     private final long beganNs = System.nanoTime();
@@ -14,7 +14,7 @@ public final class Pace {
         bytesPerNs = bytesPerSecond / (double) TimeUnit.SECONDS.toNanos(1);
     }
 
-    /** So much was done since the last call. */
+    /** Counts {@code more} bytes, and sleeps if the transfer is ahead of the limit. */
     public void took(long more) throws InterruptedIOException {
         bytes += more;
         if (bytesPerNs > 0) {
@@ -30,7 +30,7 @@ public final class Pace {
             TimeUnit.NANOSECONDS.sleep(ns);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted; what was checked so far stays checked");
+            throw new InterruptedIOException("interrupted; the progress so far is kept");
         }
     }
 }

@@ -5,7 +5,7 @@ import jnr.ffi.Runtime;
 import jnr.ffi.annotations.SaveError;
 
 /**
- * The few calls of libc that files need; off_t is 64 bits on every platform we run on. Public only because jnr-ffi
+ * Binds the libc calls for file I/O. off_t has 64 bits on every supported platform. Public only because jnr-ffi
  * implements it from another class loader.
  */
 public interface Posix {

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Gives the space of untouched chunks back by holes in their segments. No chunk changes its place, so workers read on by their maps.
- * A crash at any point leaves dead chunks, and loses none.
+ * The in-place sweep phase of garbage collection: frees unmarked chunks by punching holes in their segments. No chunk
+ * moves, so the workers' extent maps stay valid. A crash may leave garbage behind, but loses no live chunk.
  */
 final class Puncher {
     private final ChunkStore store;
@@ -28,7 +28,8 @@ final class Puncher {
         List<Integer> numbers = store.segmentNumbers();
         for (int number : numbers) {
             if (Thread.interrupted()) {
-                throw new InterruptedIOException("the collection was interrupted; what it freed so far stays free");
+                throw new InterruptedIOException(
+                        "garbage collection was interrupted; the space freed so far stays free");
             }
             if (!ledger.isActive(number) || closed(number)) {
                 punch(number);
@@ -37,7 +38,10 @@ final class Puncher {
         return new SweepReport(liveBytes, freedBytes, freedBytes, removedSegments, 0);
     }
 
-    /** The segment that is written is ended if it has something dead; on a full disk its dead end is cut off. */
+    /**
+     * Rolls over the active segment if it contains garbage, and returns whether it did. On a full disk, truncates its
+     * trailing garbage instead.
+     */
     private boolean closed(int number) throws IOException {
         SegmentIndex records = store.records(number);
         if (IntStream.range(0, records.count())
@@ -74,7 +78,8 @@ final class Puncher {
             store.removeSegment(number, records);
             removedSegments++;
         } else if (!dead.isEmpty()) {
-            // Heads first: one that a crash left before a hole would tell of a chunk that is not there.
+            // Erase the headers first: after a crash, a header in front of a hole would claim a chunk that no longer
+            // exists.
             for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
                 file.punchHole(records.offset(i), SegmentFormat.RECORD_HEADER_BYTES);
             }

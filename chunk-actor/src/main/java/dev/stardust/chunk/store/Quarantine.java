@@ -1,6 +1,5 @@
 package dev.stardust.chunk.store;
 
-import dev.stardust.chunk.file.SealedJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,8 +8,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The records that were found damaged and must not be used again, in a file beside the segments: an index would still
- * name them, and then a chunk would count as stored that nobody can read. Thread safe.
+ * The persistent list of damaged chunk records, kept in a file next to the segments. Without it, the segment indexes
+ * would still list those records, and unreadable chunks would count as stored. Thread safe.
  */
 final class Quarantine {
     private static final String KIND = "stardust-quarantine";
@@ -19,16 +18,18 @@ final class Quarantine {
     private final Path file;
     private final Set<Place> places = ConcurrentHashMap.newKeySet();
 
-    /** A record. */
+    /** A record's location. */
     record Place(int segment, int offset) {}
 
-    /** What the file holds. */
+    /** The content of the file. */
     record Places(List<Place> records) {}
 
     Quarantine(Path folder) throws IOException {
         file = folder.resolve("quarantine.json");
         if (Files.exists(file)) {
-            places.addAll(SealedJson.read(file, KIND, VERSION, Places.class).records());
+            places.addAll(MetadataFormat.load()
+                    .read(file, KIND, VERSION, Places.class)
+                    .records());
         }
     }
 
@@ -47,7 +48,7 @@ final class Quarantine {
         }
     }
 
-    /** The segment is gone. */
+    /** Drops the entries of a deleted segment. */
     synchronized void forget(int segment) throws IOException {
         if (places.removeIf(place -> place.segment() == segment)) {
             write();
@@ -59,6 +60,6 @@ final class Quarantine {
     }
 
     private void write() throws IOException {
-        SealedJson.write(file, KIND, VERSION, new Places(List.copyOf(places)));
+        MetadataFormat.load().write(file, KIND, VERSION, new Places(List.copyOf(places)));
     }
 }

@@ -6,7 +6,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
 
-/** Reads records of segments into memory of its own; one for each thread. */
+/** Reads chunk records from segment files into reusable buffers. Each thread has its own instance. */
 final class RecordReader {
     private static final ThreadLocal<RecordReader> LOCAL = ThreadLocal.withInitial(RecordReader::new);
 
@@ -20,7 +20,7 @@ final class RecordReader {
         return LOCAL.get();
     }
 
-    /** The header of the record at {@code offset}, or null when there is no sound one. */
+    /** Returns the header of the record at {@code offset}, or null if there is no valid one. */
     SegmentFormat.Header header(NativeFile file, long offset) throws IOException {
         if (offset < SegmentFormat.HEADER_BYTES || offset % SegmentFormat.ALIGNMENT != 0) {
             return null;
@@ -34,7 +34,8 @@ final class RecordReader {
         int length = h.storedLength();
         long n = file.readUpTo(offset + SegmentFormat.RECORD_HEADER_BYTES, payload.address(), length);
         if (n < length || SegmentFormat.crc(payload.buffer(), 0, length) != h.crc()) {
-            throw new CorruptChunkException("chunk " + h.id() + " is damaged in " + file.path() + " at " + offset);
+            throw new CorruptChunkException(
+                    "chunk " + h.id() + " is damaged in " + file.path() + " at offset " + offset);
         }
         return new StoredChunk(
                 h.id(),
@@ -43,12 +44,12 @@ final class RecordReader {
                 payload.buffer().duplicate().limit(length));
     }
 
-    /** As {@link #chunk}, and the record must be that of {@code expected}. */
+    /** Reads the record at {@code offset}, and fails unless it holds chunk {@code expected}. */
     StoredChunk chunk(NativeFile file, long offset, ChunkId expected) throws IOException {
         SegmentFormat.Header h = header(file, offset);
         if (h == null || !h.id().equals(expected)) {
-            throw new CorruptChunkException(file.path() + " has " + (h == null ? "no sound record" : "chunk " + h.id())
-                    + " at " + offset + ", where chunk " + expected + " should be");
+            throw new CorruptChunkException(file.path() + " has " + (h == null ? "no valid record" : "chunk " + h.id())
+                    + " at offset " + offset + ", where chunk " + expected + " should be");
         }
         return chunk(file, offset, h);
     }

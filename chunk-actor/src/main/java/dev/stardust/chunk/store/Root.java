@@ -5,15 +5,15 @@ import java.io.IOException;
 import java.util.function.Consumer;
 
 /**
- * Something for which chunks are kept, as an image, a base or a volume. A collection keeps what roots name, a scrub mends it, and a
- * host that is to have it brings it.
+ * A garbage collection root: an object that references chunks, such as an image, a base or a volume. Garbage collection
+ * keeps a root's chunks, a scrub repairs them, and a host that needs the object fetches them.
  */
 @FunctionalInterface
 public interface Root {
     /**
-     * Names all chunks that it needs, as of now, some of them several times.
+     * Passes every chunk that this root currently references to {@code needed}, possibly more than once.
      *
-     * @param pieces where chunks are read from that name others
+     * @param pieces the source from which to read chunks that reference other chunks, such as manifests
      */
     void forEach(ChunkSource pieces, Consumer<ChunkId> needed) throws IOException;
 }

@@ -3,12 +3,12 @@ package dev.stardust.chunk.store;
 import java.util.List;
 
 /**
- * What a scrub found.
+ * The result of a scrub (integrity check) of the chunk store.
  *
- * @param records how many it checked
- * @param diskBytes bytes it read
- * @param rawBytes length of the chunks of these records
- * @param pastCache whether it read the disk itself; else the file system can only read through its cache
- * @param damages what is damaged
+ * @param records the number of records checked
+ * @param diskBytes the bytes read from the disk
+ * @param rawBytes the uncompressed size of the checked chunks
+ * @param pastCache whether the reads bypassed the page cache; false if the file system has no direct I/O
+ * @param damages the damaged records
  */
 public record ScrubReport(long records, long diskBytes, long rawBytes, boolean pastCache, List<Damage> damages) {}

@@ -10,7 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Reads every record of segments and checks that it holds the chunk it is there for. One scrub of a store. */
+/** Performs one scrub of a chunk store: reads every record in the given segments and verifies its checksum and hash. */
 final class Scrubber {
     private final ChunkStore store;
     private final ChunkIndex index;
@@ -31,7 +31,9 @@ final class Scrubber {
         return new ScrubReport(records, diskBytes, rawBytes, pastCache, List.copyOf(damages));
     }
 
-    /** Checks a segment; gives what is damaged there of what is in use. It may be removed meanwhile. */
+    /**
+     * Checks a segment and returns its damaged records that are still indexed. The segment may be deleted concurrently.
+     */
     List<Damage> scrub(int segment) throws IOException {
         List<Damage> here = new ArrayList<>();
         SegmentIndex expected = store.records(segment);
@@ -58,31 +60,31 @@ final class Scrubber {
         return here;
     }
 
-    /** What is wrong with a record, or null. */
+    /** Returns a description of the record's damage, or null if it is intact. */
     private String check(DiskReader disk, int offset, long fingerprint) throws IOException {
         records++;
         ByteBuffer bytes = disk.read(offset, SegmentFormat.MAX_RECORD_BYTES);
         if (bytes.remaining() < SegmentFormat.RECORD_HEADER_BYTES) {
-            return "the segment ends before it";
+            return "the segment file ends before the record";
         }
         SegmentFormat.Header h = SegmentFormat.recordHeader(bytes);
         if (h == null) {
-            return "its head is damaged";
+            return "the record's header is damaged";
         }
         ChunkId id = h.id();
         if (ChunkIndex.fingerprint(id) != fingerprint) {
-            return "another chunk, " + id + ", lies there";
+            return "the record holds another chunk, " + id;
         }
         if (bytes.remaining() < SegmentFormat.RECORD_HEADER_BYTES + h.storedLength()) {
-            return "the segment ends in it";
+            return "the segment file ends inside the record";
         }
         rawBytes += h.rawLength();
         if (SegmentFormat.crc(bytes, SegmentFormat.RECORD_HEADER_BYTES, h.storedLength()) != h.crc()) {
-            return "its checksum is wrong";
+            return "the record's checksum is wrong";
         }
         for (int i = SegmentFormat.RECORD_HEADER_BYTES + h.storedLength(); i < h.recordBytes(); i++) {
             if (i < bytes.limit() && bytes.get(i) != 0) {
-                return "the bytes behind it are not zero";
+                return "the record's padding is not zero";
             }
         }
         ByteBuffer stored = bytes.slice(SegmentFormat.RECORD_HEADER_BYTES, h.storedLength());

@@ -9,7 +9,7 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One segment file, opened by the store that owns it. */
+/** One append-only segment file of chunk records, opened for writing by the chunk store that owns it. */
 final class SegmentFile implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentFile.class);
 
@@ -30,7 +30,7 @@ final class SegmentFile implements AutoCloseable {
         return folder.resolve("%08d.seg".formatted(number));
     }
 
-    /** Creates an empty segment; durable, name and header, on return. Nothing is left behind on an error. */
+    /** Creates an empty segment, durably. On an error, no file is left behind. */
     static SegmentFile create(Path folder, int number, UUID store, FileOpener opener) throws IOException {
         Path path = path(folder, number);
         NativeFile file = opener.create(path);
@@ -48,7 +48,7 @@ final class SegmentFile implements AutoCloseable {
         }
     }
 
-    /** Opens an existing segment; what records it has is not known yet. */
+    /** Opens an existing segment without reading its records. */
     static SegmentFile open(Path folder, int number, FileOpener opener) throws IOException {
         NativeFile file = opener.openWrite(path(folder, number));
         try {
@@ -60,8 +60,8 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /**
-     * The records of a segment that is not written any more: as the index beside it says, or by a scan of their headers
-     * if there is none that is sound, which is then written.
+     * Returns the records of a full segment from its index file. If that is missing or invalid, scans the record
+     * headers and rewrites it.
      */
     SegmentIndex index() throws IOException {
         Path folder = file.path().getParent();
@@ -77,8 +77,8 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /**
-     * The records of the newest segment: as the index beside it says if the store was closed, since nothing was appended after
-     * that; else as they are found.
+     * Returns the records of the newest segment. Uses the index file if the store was closed cleanly, and otherwise
+     * runs recovery.
      */
     SegmentIndex newest() throws IOException {
         SegmentIndex index = SegmentIndex.read(file.path().getParent(), number, store, end);
@@ -90,8 +90,8 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /**
-     * The records of the newest segment, whose end a crash may have torn: all are read and checked, and what follows the
-     * last sound one is cut off. They are durable on return.
+     * Recovers the newest segment after a crash: verifies all records, and durably truncates the file after the last
+     * valid one.
      */
     private SegmentIndex recover() throws IOException {
         SegmentIndex index = new SegmentIndex();
@@ -101,9 +101,9 @@ final class SegmentFile implements AutoCloseable {
         return index;
     }
 
-    /** Cuts it off there; durable on return. */
+    /** Truncates the segment, durably. */
     void cut(long newEnd) throws IOException {
-        // One of before may fit what is appended from now on by its length.
+        // Delete the index file: once the segment grows back to its old length, the stale index would look valid.
         Files.deleteIfExists(SegmentIndex.path(file.path().getParent(), number));
         NativeFile.syncDirectory(file.path().getParent());
         file.truncate(newEnd);
@@ -111,16 +111,20 @@ final class SegmentFile implements AutoCloseable {
         end = newEnd;
     }
 
-    /** Writes the index of a segment that is full. It is only a help: a full disk may keep it from being there. */
+    /** Writes the segment's index file. The index is optional, so a full disk only causes a warning. */
     void writeIndex(SegmentIndex index) throws IOException {
         try {
             index.write(file.path().getParent(), number, store);
         } catch (DiskFullException e) {
-            LOG.warn("no index of {}, it is scanned when the store is opened: {}", file.path(), e.getMessage());
+            LOG.warn(
+                    "cannot write the index of segment {}, so it will be scanned when the chunk store is next"
+                            + " opened: {}",
+                    file.path(),
+                    e.getMessage());
         }
     }
 
-    /** Whether a crash left this segment before its header was whole; it can then hold no chunk. */
+    /** Returns whether a crash left the segment with an incomplete header. Such a segment holds no chunks. */
     static boolean unborn(Path path) throws IOException {
         return Files.size(path) < SegmentFormat.HEADER_BYTES;
     }

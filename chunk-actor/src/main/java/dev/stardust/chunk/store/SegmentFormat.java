@@ -9,7 +9,7 @@ import java.util.UUID;
 import java.util.zip.CRC32C;
 
 /**
- * The layout of segment files; all numbers little-endian, every record at a multiple of 8.
+ * The layout of the chunk store's segment files. Numbers are little-endian, and records start at multiples of 8.
  *
  * <pre>
  *  file header, 64 bytes                    record, header of 56 bytes
@@ -36,7 +36,7 @@ final class SegmentFormat {
 
     private SegmentFormat() {}
 
-    /** What a record's header says. */
+    /** The fields of a record header. */
     record Header(ChunkId id, int rawLength, int storedLength, boolean compressed, int crc) {
         /** Bytes of the whole record, padding included. */
         int recordBytes() {
@@ -73,7 +73,8 @@ final class SegmentFormat {
         }
         UnsupportedVersionException.check(name, b.getInt(8), VERSION);
         if (b.getInt(12) != segment) {
-            throw new CorruptChunkException(name + " says it is segment " + b.getInt(12));
+            throw new CorruptChunkException(
+                    name + " does not match its file name: its header has segment number " + b.getInt(12));
         }
         return new UUID(Long.reverseBytes(b.getLong(16)), Long.reverseBytes(b.getLong(24)));
     }

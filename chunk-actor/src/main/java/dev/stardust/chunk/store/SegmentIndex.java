@@ -10,9 +10,9 @@ import java.util.BitSet;
 import java.util.UUID;
 
 /**
- * What a scan of a segment that is not written any more, or not until the store is opened again, would find, in a file beside it, so that a store opens without
- * reading its segments. It is only a copy: one that is missing, damaged or of another segment is made anew by a scan.
- * Little-endian but for the UUID.
+ * The index file of a segment, which lets the chunk store open without scanning its segments. It is written when a
+ * segment is full and when the store is closed. It is only a cache: a missing, damaged or mismatched index is rebuilt
+ * by a scan. Little-endian, except for the UUID.
  *
  * <pre>
  *   0  magic "SDSEGIDX"                      entry, 12 bytes, in the order of the records
@@ -46,7 +46,7 @@ final class SegmentIndex {
     private long storedBytes;
     private int damagedBytes;
 
-    /** Gets each entry. */
+    /** Receives each entry. */
     @FunctionalInterface
     interface Visitor {
         void entry(long fingerprint, int offset);
@@ -56,7 +56,7 @@ final class SegmentIndex {
         return folder.resolve("%08d.idx".formatted(segment));
     }
 
-    /** Notes a record, which follows all that were noted before. */
+    /** Adds a record, which must follow all earlier ones. */
     void add(SegmentFormat.Header h, int offset) {
         if (count == units.length) {
             int room = Math.max(FIRST_ENTRIES, 2 * count);
@@ -72,7 +72,7 @@ final class SegmentIndex {
         storedBytes += h.storedLength();
     }
 
-    /** As it is now. */
+    /** Returns an independent copy. */
     SegmentIndex copy() {
         SegmentIndex copy = new SegmentIndex();
         copy.fingerprints = Arrays.copyOf(fingerprints, count);
@@ -85,7 +85,7 @@ final class SegmentIndex {
         return copy;
     }
 
-    /** The first {@code n} of its records, when the others have so many bytes in all. */
+    /** Returns an index of the first {@code n} records, given the total sizes of the others. */
     SegmentIndex first(int n, long othersRawBytes, long othersStoredBytes) {
         SegmentIndex first = copy();
         first.end = offset(n);
@@ -95,7 +95,7 @@ final class SegmentIndex {
         return first;
     }
 
-    /** All but these of its records, which have so many bytes in all. */
+    /** Returns an index without the records in {@code gone}, given their total sizes. */
     SegmentIndex without(BitSet gone, long goneRawBytes, long goneStoredBytes) {
         SegmentIndex rest = copy();
         rest.count = 0;
@@ -112,7 +112,7 @@ final class SegmentIndex {
         return count;
     }
 
-    /** Where the last record ends, or the segment. */
+    /** Returns the end offset of the last record, or of the segment after {@link #endAt}. */
     long end() {
         return end;
     }
@@ -125,13 +125,13 @@ final class SegmentIndex {
         return storedBytes;
     }
 
-    /** The segment ends there; what lies behind the last record is damaged. */
+    /** Sets the segment's length. Bytes after the last record count as damaged. */
     void endAt(long segmentBytes) {
         damagedBytes += (int) (segmentBytes - end);
         end = segmentBytes;
     }
 
-    /** Bytes that are of no record. */
+    /** Returns the number of bytes that belong to no valid record. */
     int damagedBytes() {
         return damagedBytes;
     }
@@ -145,7 +145,7 @@ final class SegmentIndex {
         return units[i] * SegmentFormat.ALIGNMENT;
     }
 
-    /** Bytes of a record, with what is damaged behind it. */
+    /** Returns a record's size, including any gap before the next record. */
     long recordBytes(int i) {
         return (i + 1 < count ? offset(i + 1) : end) - offset(i);
     }
@@ -156,7 +156,7 @@ final class SegmentIndex {
         }
     }
 
-    /** Writes it beside its segment, whole or not at all. */
+    /** Writes the index file next to its segment, atomically. */
     void write(Path folder, int segment, UUID store) throws IOException {
         int bytes = HEADER_BYTES + count * ENTRY_BYTES;
         ByteBuffer b = new NativeBuffer(bytes + Integer.BYTES).buffer();
@@ -178,7 +178,7 @@ final class SegmentIndex {
         AtomicFile.write(path(folder, segment), b);
     }
 
-    /** How many records a segment has, by the size of the file alone; 0 when there is none. */
+    /** Estimates a segment's record count from the size of its index file; 0 if there is no such file. */
     static int expected(Path folder, int segment) throws IOException {
         Path path = path(folder, segment);
         if (!Files.exists(path)) {
@@ -188,7 +188,7 @@ final class SegmentIndex {
         return (int) Math.max(0, entries / ENTRY_BYTES);
     }
 
-    /** Reads that of a segment; null when there is none that fits it. */
+    /** Reads a segment's index file. Returns null if it is missing, damaged or does not match the segment. */
     static SegmentIndex read(Path folder, int segment, UUID store, long segmentBytes) throws IOException {
         Path path = path(folder, segment);
         if (!Files.exists(path)) {
@@ -205,7 +205,7 @@ final class SegmentIndex {
         }
     }
 
-    /** Null when it is not sound, or not of that segment. */
+    /** Returns null if the index is damaged or does not match the segment. */
     static SegmentIndex parse(ByteBuffer b, int segment, UUID store, long segmentBytes) {
         int bytes = b.capacity() - Integer.BYTES;
         int count = b.getInt(56);

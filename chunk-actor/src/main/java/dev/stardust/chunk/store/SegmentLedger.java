@@ -6,7 +6,7 @@ import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** All that changes a store's segments, one change at a time, with what they hold and how much of it is synced. */
+/** Serializes all changes to a chunk store's segments, and tracks their total size and how many appends are synced. */
 final class SegmentLedger {
     private final ChunkIndex index;
     private final Quarantine quarantine;
@@ -43,7 +43,7 @@ final class SegmentLedger {
         }
     }
 
-    /** Tells whether a chunk is there. */
+    /** Tests whether a chunk is already stored. */
     @FunctionalInterface
     interface Known {
         boolean has(ChunkId id) throws IOException;
@@ -53,7 +53,7 @@ final class SegmentLedger {
         return segments;
     }
 
-    /** Gives the bytes of its record, or 0 if another has appended it meanwhile. */
+    /** Appends a chunk and returns its record's size, or 0 if another thread appended it first. */
     synchronized int append(StoredChunk chunk, Known known) throws IOException {
         groupSync.check();
         if (known.has(chunk.id())) {
@@ -68,7 +68,7 @@ final class SegmentLedger {
         groupSync.check();
         SegmentFormat.Header h = RecordReader.local().header(from.file(), offset);
         if (h == null) {
-            throw new CorruptChunkException("no sound record at " + offset);
+            throw new CorruptChunkException("no valid chunk record at offset " + offset);
         }
         SegmentLog.Appended at = appendLocked(RecordReader.local().chunk(from.file(), offset, h));
         index.move(ChunkIndex.fingerprint(h.id()), place, at.place());
@@ -100,7 +100,7 @@ final class SegmentLedger {
         segments.rollIfWritten();
     }
 
-    /** See {@link ChunkStore#cutTail}; nobody may read meanwhile. */
+    /** See {@link ChunkStore#cutTail}. The caller must exclude readers. */
     synchronized long cutTail() throws IOException {
         groupSync.check();
         SegmentFile active = segments.active();
@@ -132,7 +132,7 @@ final class SegmentLedger {
         return records.end() - kept.end();
     }
 
-    /** Nobody may read meanwhile. */
+    /** Deletes a segment. The caller must exclude readers. */
     synchronized void remove(int number, SegmentIndex records) throws IOException {
         segments.remove(number);
         quarantine.forget(number);
@@ -144,7 +144,7 @@ final class SegmentLedger {
         return segments.isActive(number);
     }
 
-    /** A full segment has only these records left. */
+    /** Updates a full segment's index file and the totals after garbage collection has punched out records. */
     synchronized void thinned(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes)
             throws IOException {
         segments.file(number).writeIndex(rest);
@@ -157,7 +157,7 @@ final class SegmentLedger {
                 index.size(), rawBytes, storedBytes, segments.count(), segments.damagedBytes(), index.bytes());
     }
 
-    /** Appending goes on meanwhile. */
+    /** Makes all earlier appends durable, without blocking new ones. */
     void sync() throws IOException {
         long target;
         synchronized (this) {
@@ -170,7 +170,7 @@ final class SegmentLedger {
         return groupSync.syncs();
     }
 
-    /** Gives how many chunks that were appended are durable then. */
+    /** Syncs the active segment and returns the number of appends that are now durable. */
     long syncActive() throws IOException {
         SegmentFile segment;
         long reached;

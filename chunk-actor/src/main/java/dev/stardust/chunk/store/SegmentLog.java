@@ -11,8 +11,8 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The segment files of a store: all but the newest are full and have an index beside them, records are appended to the
- * newest. One thread at a time, but for {@link #file} and {@link #damagedBytes}.
+ * The append-only log of a chunk store's segment files. Records are appended to the newest (active) segment. All older
+ * segments are full and have an index file. Not thread safe, except for {@link #file} and {@link #damagedBytes}.
  */
 final class SegmentLog implements AutoCloseable {
     private final Path folder;
@@ -23,15 +23,15 @@ final class SegmentLog implements AutoCloseable {
     private UUID uuid;
     private int next;
 
-    /** The segment that is written, null before the first. */
+    /** The segment that receives appends; null while there is no segment. */
     private SegmentFile active;
 
-    /** Its records. */
+    /** The records of the active segment. */
     private SegmentIndex written = new SegmentIndex();
 
-    /** Gets what is found when a store is opened, segment by segment. */
+    /** Receives each segment's index when the store is opened. */
     interface Visitor {
-        /** About so many records will come. */
+        /** Announces the approximate total number of records. */
         void expect(long records);
 
         void segment(int number, SegmentIndex index);
@@ -90,12 +90,12 @@ final class SegmentLog implements AutoCloseable {
         }
     }
 
-    /** The id this store was made with. */
+    /** Returns the store's id. */
     UUID uuid() {
         return uuid;
     }
 
-    /** An open segment. */
+    /** Returns an open segment, or null if it does not exist. */
     SegmentFile file(int number) {
         return files.get(number);
     }
@@ -109,7 +109,7 @@ final class SegmentLog implements AutoCloseable {
         return files.keySet().stream().sorted().toList();
     }
 
-    /** The records of a segment, of the one that is written as of now; none if it was removed. */
+    /** Returns a snapshot of a segment's records, which is empty if the segment was deleted. */
     SegmentIndex records(int number) throws IOException {
         SegmentFile file = files.get(number);
         if (file == null) {
@@ -122,17 +122,20 @@ final class SegmentLog implements AutoCloseable {
         return files.get(number) == active;
     }
 
-    /** Deletes a full segment, durably. Nobody reads it any more. */
+    /** Deletes a full segment, durably. It must have no readers. */
     void remove(int number) throws IOException {
         try (SegmentFile gone = files.remove(number)) {
             if (HostSystem.HERE == HostSystem.WINDOWS) {
-                gone.file().close(); // There no open file is deleted.
+                gone.file().close(); // Windows cannot delete an open file.
             }
             Files.delete(SegmentFile.path(folder, number));
             Files.deleteIfExists(SegmentIndex.path(folder, number));
             NativeFile.syncDirectory(folder);
             if (HostSystem.IS_LINUX) {
-                gone.file().truncate(0); // A worker that has ever read it has it open.
+                gone.file()
+                        .truncate(
+                                0); // Workers that have read the segment still hold it open, so deleting alone would
+                                    // not free its space.
             }
         }
     }
@@ -145,7 +148,7 @@ final class SegmentLog implements AutoCloseable {
     /**
      * Appends a chunk and returns its place.
      *
-     * @throws DiskFullException when there is no room: all is as before
+     * @throws DiskFullException if the disk is full; the log is then unchanged
      */
     Appended append(StoredChunk chunk) throws IOException {
         int length = SegmentFormat.putRecord(record.buffer(), chunk);
@@ -157,7 +160,7 @@ final class SegmentLog implements AutoCloseable {
         return new Appended(ChunkIndex.place(active.number(), offset), length);
     }
 
-    /** A place, and how many bytes the record there has. */
+    /** The place and size of an appended record. */
     record Appended(long place, int recordBytes) {}
 
     private void roll() throws IOException {
@@ -174,32 +177,32 @@ final class SegmentLog implements AutoCloseable {
         written = new SegmentIndex();
     }
 
-    /** Cuts the segment that is written off behind these, the first of its records; durable on return. */
+    /** Durably truncates the active segment after {@code kept}, a prefix of its records. */
     void cut(SegmentIndex kept) throws IOException {
         active.cut(kept.end());
         written = kept;
     }
 
-    /** Begins a new segment if the one that is written has any record. */
+    /** Starts a new segment unless the active one is empty. */
     void rollIfWritten() throws IOException {
         if (written.count() > 0) {
             roll();
         }
     }
 
-    /** The segment that is written, null before the first. */
+    /** Returns the segment that receives appends, or null while there is no segment. */
     SegmentFile active() {
         return active;
     }
 
-    /** Writes the index of the newest segment, all of which is synced, so that the next opening need not read it. */
+    /** Writes the active segment's index file, so that the next open need not scan it. The segment must be synced. */
     void finish() throws IOException {
         if (active != null) {
             active.writeIndex(written);
         }
     }
 
-    /** Closes the files, not synced. */
+    /** Closes the files without syncing them. */
     @Override
     public void close() throws IOException {
         for (SegmentFile file : files.values()) {

@@ -17,11 +17,11 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * Reads chunks from a store's segments in a process that does not own the store: takes no lock, writes nothing, sees
- * what the owner appends. Thread safe.
+ * Reads chunks from a chunk store's segments in a process that does not own the store, such as a worker. It takes no
+ * lock, writes nothing, and sees the owner's appends. Thread safe.
  *
- * <p>It reads with {@code pread} and not through a mapping: a bad sector or a file cut short then fails one read, where a
- * mapping would end the process and all its VMs by SIGBUS. The page cache is shared either way.
+ * <p>It uses {@code pread} instead of a mapping. A bad sector or truncated file then fails one read, whereas SIGBUS
+ * would kill the process and all its VMs. The page cache is shared either way.
  */
 public final class SegmentReader implements AutoCloseable {
     private final Path folder;
@@ -41,13 +41,13 @@ public final class SegmentReader implements AutoCloseable {
     }
 
     /**
-     * Writes a chunk's raw bytes to {@code address}, verified against its id.
+     * Writes a chunk's uncompressed bytes to {@code address}, verified against its id.
      *
-     * @param segment number of the segment
-     * @param offset where its record starts
-     * @param id the chunk that must be there
-     * @param rawLength its length, room for which is at {@code address}
-     * @throws CorruptChunkException when the chunk is not there or is damaged
+     * @param segment the segment's number
+     * @param offset the record's offset
+     * @param id the expected chunk
+     * @param rawLength the chunk's length; {@code address} must have space for it
+     * @throws CorruptChunkException if the chunk is not at that location or is damaged
      */
     public void read(int segment, int offset, ChunkId id, int rawLength, long address) throws IOException {
         StoredChunk chunk = RecordReader.local().chunk(file(segment), offset, id);
@@ -57,7 +57,7 @@ public final class SegmentReader implements AutoCloseable {
         ChunkCodec.decode(chunk, address);
     }
 
-    /** What the owner has said last of a chunk that was found damaged. */
+    /** Returns the owner's latest repair note for a damaged chunk. */
     public Optional<MendNote> mended(ChunkId id) {
         return MendNote.read(folder, id);
     }
@@ -72,7 +72,8 @@ public final class SegmentReader implements AutoCloseable {
             try {
                 UUID found = SegmentFile.readHeader(open, segment);
                 if (!found.equals(store)) {
-                    throw new CorruptChunkException(open.path() + " belongs to store " + found + ", not " + store);
+                    throw new CorruptChunkException(
+                            open.path() + " belongs to chunk store " + found + ", not " + store);
                 }
             } catch (IOException e) {
                 open.close();
@@ -92,7 +93,7 @@ public final class SegmentReader implements AutoCloseable {
         files.clear();
     }
 
-    /** The numbers of the segments in a folder, ascending. */
+    /** Returns the numbers of the segments in a directory, ascending. */
     static List<Integer> list(Path folder) throws IOException {
         List<Integer> numbers = new ArrayList<>();
         try (DirectoryStream<Path> paths = Files.newDirectoryStream(folder, "[0-9]*.seg")) {

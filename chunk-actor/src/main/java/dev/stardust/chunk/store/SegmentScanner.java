@@ -5,7 +5,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 
-/** Walks over the records of a segment, skipping what is damaged. */
+/** Scans the chunk records of a segment file, skipping damaged regions. */
 final class SegmentScanner {
     private static final int WINDOW_BYTES = 1 << 20;
 
@@ -19,13 +19,13 @@ final class SegmentScanner {
         this.verify = verify;
     }
 
-    /** Gets each sound record. */
+    /** Receives each valid record. */
     @FunctionalInterface
     interface Visitor {
         void record(SegmentFormat.Header header, int offset);
     }
 
-    /** Visits all sound records in order. */
+    /** Visits all valid records in order. */
     void scan(Visitor visitor) throws IOException {
         long at = SegmentFormat.HEADER_BYTES;
         while (at < size) {
@@ -63,8 +63,8 @@ final class SegmentScanner {
     }
 
     /**
-     * The next record after damage, or -1. What looks like one may be the content of a chunk that a guest made up, so
-     * here the content must hash to its id.
+     * Returns the next record after a damaged region, or -1. A guest could forge a record header inside a chunk's data,
+     * so the candidate's content must hash to its id.
      */
     private long nextRecord(long from) throws IOException {
         NativeBuffer window = new NativeBuffer(WINDOW_BYTES);

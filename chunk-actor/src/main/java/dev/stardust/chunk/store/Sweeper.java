@@ -9,14 +9,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives the space of untouched chunks back, segment by segment: one without a touched chunk is deleted; of one that is
- * largely dead the touched ones are appended anew first, and synced. A crash at any point leaves chunks twice or dead ones,
- * and loses none. What takes no space is done on a full disk too.
+ * The compacting sweep phase of garbage collection. It deletes segments without live chunks. For a segment with enough
+ * garbage, it first copies the live chunks to the active segment and syncs them. A crash may leave duplicates or
+ * garbage, but loses no live chunk. Steps that need no free space also run on a full disk.
  */
 final class Sweeper {
     private static final Logger LOG = LoggerFactory.getLogger(Sweeper.class);
 
-    /** A segment is rewritten when so much of it is dead: less would copy much to gain little. */
+    /**
+     * The fraction of garbage from which a segment is compacted. Below it, copying costs too much for the space gained.
+     */
     private static final double WORTH_IT = 0.25;
 
     private final ChunkStore store;
@@ -31,10 +33,10 @@ final class Sweeper {
     private long movedBytes;
 
     /**
-     * Prepares.
+     * Creates a sweeper for one collection.
      *
-     * @param held whether somebody reads a segment by places that he noted, so that it must stay where it is; asked while
-     *     nobody can note new ones
+     * @param held tests whether a reader uses recorded locations in a segment, whose chunks then must not move;
+     *     called while no new locations can be recorded
      */
     Sweeper(ChunkStore store, ChunkIndex index, SegmentLog segments, IntPredicate held, boolean dryRun) {
         this.store = store;
@@ -44,9 +46,9 @@ final class Sweeper {
         this.dryRun = dryRun;
     }
 
-    /** @throws DiskFullException when what is to be moved has no room, and nothing could be freed without */
+    /** @throws DiskFullException if there is no space to copy live chunks and nothing else could be freed */
     SweepReport sweep() throws IOException {
-        List<Integer> numbers = segments.numbers(); // Those that are made meanwhile have no dead chunk.
+        List<Integer> numbers = segments.numbers(); // Segments that are created after this point hold no garbage.
         DiskFullException full = null;
         if (!dryRun) {
             locked(this::cutTail);
@@ -61,12 +63,13 @@ final class Sweeper {
                 continue;
             }
             if (Thread.interrupted()) {
-                throw new InterruptedIOException("the collection was interrupted; what it freed so far stays free");
+                throw new InterruptedIOException(
+                        "garbage collection was interrupted; the space freed so far stays free");
             }
             try {
                 locked(() -> sweep(number));
             } catch (DiskFullException e) {
-                full = e; // Others may have nothing that is to be moved.
+                full = e; // Continue: other segments may be deletable without copying.
             }
         }
         if (full != null && freedBytes == 0) {
@@ -75,7 +78,7 @@ final class Sweeper {
         return new SweepReport(liveBytes, deadBytes, freedBytes, removedSegments, movedBytes);
     }
 
-    /** Work while nobody notes places of chunks. */
+    /** An action that runs while no chunk locations can be recorded. */
     private interface Work {
         void run() throws IOException;
     }
@@ -125,7 +128,10 @@ final class Sweeper {
         }
     }
 
-    /** Removes untouched records from the index and appends the others anew; gives their bytes, or -1 if one is damaged. */
+    /**
+     * Removes untouched records from the index and copies the others. Returns the bytes copied, or -1 if a live record
+     * is damaged.
+     */
     private long move(SegmentFile file, SegmentIndex records) throws IOException {
         long moved = 0;
         boolean damaged = false;
@@ -135,7 +141,10 @@ final class Sweeper {
                 try {
                     moved += store.appendAgain(file, records.offset(i), place);
                 } catch (CorruptChunkException e) {
-                    LOG.warn("{} stays as it is: {}", file.file().path(), e.getMessage());
+                    LOG.warn(
+                            "garbage collection cannot compact segment {}, because a chunk in it is damaged: {}",
+                            file.file().path(),
+                            e.getMessage());
                     damaged = true;
                 }
             }

@@ -2,12 +2,12 @@ package dev.stardust.chunk.store;
 
 import java.io.IOException;
 
-/** A file was written by a newer release than this one. */
+/** Signals that a file has a format version that this release cannot read, usually because a newer release wrote it. */
 public final class UnsupportedVersionException extends IOException {
     private static final long serialVersionUID = 1L;
 
     public UnsupportedVersionException(Object file, int found, int known) {
-        super(file + " has format version " + found + ", this release knows up to " + known
+        super(file + " has format version " + found + ", but this release supports only up to " + known
                 + ": use the release that wrote it, or a newer one");
     }
 

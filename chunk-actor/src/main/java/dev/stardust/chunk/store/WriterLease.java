@@ -5,8 +5,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * The right of a writer that what it put, or found there, stays until it has ended, by when a root must name it. A
- * collection waits for writers that began before it: end in time. Thread safe.
+ * A lease that protects an import's chunks from garbage collection. Chunks that the writer stores, or finds already
+ * stored, are kept until the lease is closed. By then a root, such as an image, must reference them. Garbage collection
+ * waits for older leases, so close a lease promptly. Thread safe.
  */
 public final class WriterLease implements ChunkSink, AutoCloseable {
     private final ChunkStore store;
@@ -28,7 +29,7 @@ public final class WriterLease implements ChunkSink, AutoCloseable {
         store.sync();
     }
 
-    /** Ends it: what it wrote is named by a root, or is not needed. */
+    /** Releases the lease. Chunks that no root references become garbage. */
     @Override
     public synchronized void close() {
         if (!ended) {

@@ -3,28 +3,29 @@ package dev.stardust.chunk.store;
 import java.util.TreeMap;
 
 /**
- * Who writes, by the epoch in which each began. A collection begins an epoch and waits for the writers of those before: they
- * may have found chunks that no root names yet. What later writers find or add is touched in the collection's own epoch.
+ * Counts the open writer leases by the garbage collection epoch in which they started. A collection starts a new epoch
+ * and waits for older writers, because they may rely on chunks that no root references yet. Newer writers mark the
+ * chunks that they find or add in the collection's own epoch.
  */
 final class Writers {
-    /** How many writers are there of each epoch. */
+    /** The number of open writers per epoch. */
     private final TreeMap<Long, Integer> writing = new TreeMap<>();
 
     private long epoch;
 
-    /** A writer begins; gives its epoch. */
+    /** Registers a writer and returns its epoch. */
     synchronized long begin() {
         writing.merge(epoch, 1, Integer::sum);
         return epoch;
     }
 
-    /** A writer that began in that epoch has ended. */
+    /** Unregisters a writer of that epoch. */
     synchronized void end(long began) {
         writing.computeIfPresent(began, (e, n) -> n == 1 ? null : n - 1);
         notifyAll();
     }
 
-    /** Begins an epoch. No writer begins while {@code meanwhile} runs. */
+    /** Starts a new epoch. No writer can register while {@code meanwhile} runs. */
     synchronized void nextEpoch(Runnable meanwhile) {
         epoch++;
         meanwhile.run();

@@ -1,2 +1,5 @@
-/** The chunk store of one host: append-only segments, an index in memory, and readers that do not own the store. */
+/**
+ * One host's chunk store: append-only segment files, an in-memory index, garbage collection, scrubbing, and lock-free
+ * reading from other processes.
+ */
 package dev.stardust.chunk.store;

@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * An {@link ExtentMap} of a disk whose chunks are still on their way, as the node has it: notes where each lies once it is here,
- * which those see who have the map open. It is not mapped here, since its worker could cut the file short. For one thread at a
- * time.
+ * The node's handle for updating the {@link ExtentMap} of a lazily loaded disk. It records each chunk's location once
+ * the chunk is fetched, and workers that have the map open see the update. The node does not map the file, because a
+ * worker could truncate it. Not thread safe.
  */
 public final class ArrivingMap implements AutoCloseable {
     private final NativeFile file;
@@ -24,9 +24,9 @@ public final class ArrivingMap implements AutoCloseable {
     }
 
     /**
-     * Opens the map of the disk with that manifest.
+     * Opens the extent map of the disk with manifest {@code root}.
      *
-     * @return empty if all chunks were here when it was written, or if it is no such map
+     * @return empty if no chunk was missing when the map was written, or if the file is not that disk's map
      */
     public static Optional<ArrivingMap> open(Path path, ChunkId root) throws IOException {
         NativeFile file = NativeFile.openWrite(path);
@@ -44,14 +44,14 @@ public final class ArrivingMap implements AutoCloseable {
         return Optional.empty();
     }
 
-    /** Notes where the chunk of an extent lies. */
+    /** Records the location of an extent's chunk. */
     public void put(int extent, ChunkLocation at) throws IOException {
         if (extent >= count) {
-            throw new IOException(file.path() + " is not the map of its disk any more");
+            throw new IOException("the extent map " + file.path() + " no longer matches its disk");
         }
         place.buffer().putInt(0, at.segment()).putInt(4, at.offset());
         file.write(ExtentMap.placeAt(extent), place.address(), 8);
-        // Only then, and one byte: who sees it sees the whole place.
+        // Set the one-byte flag last, so that a reader that sees it also sees the complete location.
         place.buffer().put(0, (byte) 1);
         file.write(ExtentMap.hereAt(extent), place.address(), 1);
     }

@@ -6,9 +6,10 @@ import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 
 /**
- * Which blocks a delta file holds, in memory and on disk. Each map page has two copies with the same content. A commit
- * writes the first copies, syncs, and then the second ones, which the next commit's data sync makes durable before it
- * touches the first again: at every moment one copy is whole, and damage to one copy loses nothing.
+ * The allocation bitmap of a delta file, in memory and on disk: records which blocks the file holds. Each map page is
+ * stored twice. A commit writes the first copies, syncs, and then writes the second copies, which the next commit's
+ * data sync makes durable before the first are overwritten. One copy is therefore always intact, and damage to one copy
+ * loses nothing.
  */
 final class BlockMap {
     private final NativeFile file;
@@ -35,7 +36,7 @@ final class BlockMap {
     /**
      * Reads the map of a file.
      *
-     * @param mend whether to mend a copy that is damaged or behind from the other
+     * @param mend whether to repair a damaged or outdated copy from the other one
      */
     static BlockMap open(NativeFile file, long sizeBytes, boolean mend) throws IOException {
         BlockMap map = new BlockMap(file, sizeBytes);
@@ -45,7 +46,8 @@ final class BlockMap {
             long a = map.read(p, 0, map.page);
             long b = map.read(p, 1, second);
             if (a == 0 && b == 0) {
-                throw new CorruptChunkException(file.path() + " is damaged: both copies of map page " + p);
+                throw new CorruptChunkException(
+                        file.path() + " is damaged: both copies of map page " + p + " are invalid");
             }
             NativeBuffer newer = a >= b ? map.page : second;
             DeltaFormat.readMapPage(newer.buffer(), p, map.present.words());
@@ -90,7 +92,7 @@ final class BlockMap {
         }
     }
 
-    /** Makes the map durable; the data of the blocks it names must be so already. */
+    /** Makes the map durable. The data of the blocks that it lists must already be durable. */
     void commit() throws IOException {
         if (changedPages.count() == 0) {
             return;

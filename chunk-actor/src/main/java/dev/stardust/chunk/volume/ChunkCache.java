@@ -6,13 +6,13 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /**
- * The raw bytes of the extents read last, at most {@link #SLOTS} of 64 KiB: 4 MiB, allocated as they are first needed.
- * Least recently used goes first. Not thread safe.
+ * An LRU cache of a disk's decompressed extents, with up to {@link #SLOTS} buffers of 64 KiB (4 MiB) that are allocated
+ * on demand. Not thread safe.
  */
 final class ChunkCache {
     static final int SLOTS = 64;
 
-    /** Brings an extent's bytes to an address. */
+    /** Loads an extent's bytes to an address. */
     @FunctionalInterface
     interface Loader {
         void load(int extent, long address) throws IOException;
@@ -30,7 +30,7 @@ final class ChunkCache {
         Arrays.fill(extents, -1);
     }
 
-    /** Where the extent's bytes are, until the next call. */
+    /** Returns the address of the extent's bytes, which is valid until the next call. */
     long address(int extent) throws IOException {
         int oldest = 0;
         for (int i = 0; i < SLOTS; i++) {
@@ -53,7 +53,7 @@ final class ChunkCache {
         return memory[oldest].address();
     }
 
-    /** How often the loader was asked. */
+    /** Returns the number of loads so far. */
     long loads() {
         return loads;
     }

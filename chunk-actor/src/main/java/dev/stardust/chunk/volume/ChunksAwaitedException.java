@@ -2,11 +2,14 @@ package dev.stardust.chunk.volume;
 
 import java.io.IOException;
 
-/** What is to be read of a disk is not on this host yet. It was asked for: to be tried again. */
+/**
+ * Signals that a disk read needs chunks that are not on this host yet. The chunks have been requested, and the caller
+ * should retry the read.
+ */
 public final class ChunksAwaitedException extends IOException {
     private static final long serialVersionUID = 1L;
 
     ChunksAwaitedException(long offset) {
-        super("what the disk has at " + offset + " is not on this host yet");
+        super("the disk data at offset " + offset + " has not been fetched to this host yet");
     }
 }

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * The layout of delta files, in pages of 4 KiB; little-endian.
+ * The layout of delta files, which hold a disk's copy-on-write data, in pages of 4 KiB. Little-endian.
  *
  * <pre>
  *  page 0: header                         pages 1+2p and 2+2p: both copies of map page p
@@ -37,7 +37,7 @@ final class DeltaFormat {
 
     private DeltaFormat() {}
 
-    /** What a header says. */
+    /** The fields of the file header. */
     record Header(long sizeBytes, ChunkId baseManifest) {}
 
     static long blocks(long sizeBytes) {
@@ -71,10 +71,10 @@ final class DeltaFormat {
 
     static Header header(ByteBuffer b, Object file) throws CorruptChunkException, UnsupportedVersionException {
         if (b.getLong(0) != MAGIC) {
-            throw new CorruptChunkException(file + " is no delta file");
+            throw new CorruptChunkException(file + " is not a disk delta file");
         }
         if (b.getInt(HEADER_CRC_AT) != crc(b, HEADER_CRC_AT)) {
-            throw new CorruptChunkException(file + " is damaged: wrong checksum of its header");
+            throw new CorruptChunkException(file + " is damaged: its header has a wrong checksum");
         }
         UnsupportedVersionException.check(file, b.getInt(8), VERSION);
         long size = b.getLong(16);
@@ -82,7 +82,7 @@ final class DeltaFormat {
                 || size < 1
                 || size > DeltaVolume.MAX_SIZE_BYTES
                 || b.getInt(24) != mapPages(size)) {
-            throw new CorruptChunkException(file + " contradicts itself in its header");
+            throw new CorruptChunkException(file + " is damaged: its header is inconsistent");
         }
         return new Header(size, ChunkId.get(b, 32));
     }
@@ -100,13 +100,13 @@ final class DeltaFormat {
         b.putInt(MAP_CRC_AT, crc(b, MAP_CRC_AT));
     }
 
-    /** The sequence number of a map page, 0 when it is not sound. */
+    /** Returns the sequence number of a map page, or 0 if the page is invalid. */
     static long mapSequence(ByteBuffer b, int page) {
         boolean sound = b.getInt(0) == MAP_MAGIC && b.getInt(4) == page && b.getInt(MAP_CRC_AT) == crc(b, MAP_CRC_AT);
         return sound ? Math.max(0, b.getLong(8)) : 0;
     }
 
-    /** Copies a sound map page into the bitmap of all blocks. */
+    /** Copies a valid map page into the bitmap of all blocks. */
     static void readMapPage(ByteBuffer b, int page, long[] words) {
         int first = page * PAGE_WORDS;
         for (int i = 0; i < PAGE_WORDS && first + i < words.length; i++) {
@@ -120,7 +120,7 @@ final class DeltaFormat {
         }
     }
 
-    /** Over the whole page but the checksum itself. */
+    /** Covers the whole page except the checksum field. */
     private static int crc(ByteBuffer b, int at) {
         CRC32C crc = new CRC32C();
         crc.update(b.duplicate().position(0).limit(at));

@@ -16,18 +16,19 @@ import java.util.Objects;
 import java.util.function.LongConsumer;
 
 /**
- * What was written to a disk, as blocks of 4 KiB in one sparse file over a read-only base.
+ * A copy-on-write overlay: stores the writes to a disk as 4 KiB blocks in one sparse file (the delta) over a read-only
+ * base.
  *
- * <p>{@link #flush()} syncs the data first, then the map that says which blocks are there: what was written before it is
- * durable, what was written after it may be lost in a crash, and then reads as before or as written, as on any disk.
- * A failed sync is final: the volume then takes no more writes. The blocks' content carries no checksum, since it is
- * overwritten in place; it gets one when it is sealed into chunks. Thread safe.
+ * <p>{@link #flush()} syncs the data first and then the block map. Writes before a flush are durable. After a crash,
+ * later writes read as either the old or the new data, as on any disk. After a failed sync, the volume accepts no more
+ * writes. Blocks have no checksum, because they are overwritten in place; they get one when they are sealed into
+ * chunks. Thread safe.
  */
 public final class DeltaVolume implements Volume {
     /** Bytes of a block. */
     public static final int BLOCK_BYTES = DeltaFormat.BLOCK_BYTES;
 
-    /** No writable disk is larger. */
+    /** The maximum size of a writable disk. */
     public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 16;
 
     private final NativeFile file;
@@ -38,7 +39,7 @@ public final class DeltaVolume implements Volume {
     private final NativeBuffer block = new NativeBuffer(BLOCK_BYTES);
     private DirtyBlocks tracked;
 
-    /** Null for a volume that may take all. */
+    /** The host's free-space reserve; null if this volume may fill the host's disk. */
     private Headroom headroom;
 
     private boolean unsynced;
@@ -54,18 +55,18 @@ public final class DeltaVolume implements Volume {
     }
 
     /**
-     * Opens the delta file of a disk, or creates it, durably, when it is not there. The base is closed with it.
+     * Opens a disk's delta file, or durably creates it if it is missing. Closing the volume closes the base.
      *
-     * @param baseManifest the root id of the base's manifest, or what stands for another base, which the file must have been
-     *     made for; null if that does not matter
-     * @throws CorruptChunkException when the file is damaged or made for another base
-     * @throws IOException when another volume has it open
+     * @param baseManifest the id of the base that the file must have been created for: a manifest's root id, or a
+     *     placeholder for another kind of base; null skips the check
+     * @throws CorruptChunkException if the file is damaged or belongs to another base
+     * @throws IOException if another volume has it open
      */
     public static DeltaVolume open(Path path, Volume base, ChunkId baseManifest) throws IOException {
         return open(path, base, baseManifest, NativeFile::openWrite);
     }
 
-    /** How the file is opened; tests put a disk here whose power fails. */
+    /** Opens the file. Tests replace it to simulate power failures. */
     @FunctionalInterface
     interface Opener {
         NativeFile open(Path path) throws IOException;
@@ -74,7 +75,7 @@ public final class DeltaVolume implements Volume {
     static DeltaVolume open(Path path, Volume base, ChunkId baseManifest, Opener opener) throws IOException {
         long size = base.sizeBytes();
         if (size < 1 || size > MAX_SIZE_BYTES) {
-            throw new IOException("a writable disk has 1 to " + MAX_SIZE_BYTES + " bytes, not " + size);
+            throw new IOException("a writable disk must have 1 to " + MAX_SIZE_BYTES + " bytes, not " + size);
         }
         if (!Files.exists(path)) {
             create(path, size, baseManifest);
@@ -82,7 +83,7 @@ public final class DeltaVolume implements Volume {
         NativeFile file = opener.open(path);
         try {
             if (!file.tryLock()) {
-                throw new IOException(path + " is in use: another machine runs on this disk");
+                throw new IOException(path + " is in use: another VM or command has this disk open");
             }
             checkHeader(file, size, baseManifest);
             return new DeltaVolume(file, base, BlockMap.open(file, size, true));
@@ -92,7 +93,7 @@ public final class DeltaVolume implements Volume {
         }
     }
 
-    /** Opens a delta file that is written no more, and that others may have open too. The base is closed with it. */
+    /** Opens a frozen delta file without locking it. Closing the volume closes the base. */
     static DeltaVolume openFrozen(Path path, Volume base, ChunkId baseManifest) throws IOException {
         NativeFile file = NativeFile.openRead(path);
         try {
@@ -104,15 +105,15 @@ public final class DeltaVolume implements Volume {
     }
 
     /**
-     * Opens the delta file of a disk for reading, beside others that do the same. The base is closed with it.
+     * Opens a disk's delta file for reading, with a shared lock. Closing the volume closes the base.
      *
-     * @throws IOException when a volume that may write has it open
+     * @throws IOException if a writable volume has it open
      */
     public static DeltaVolume openReadOnly(Path path, Volume base, ChunkId baseManifest) throws IOException {
         NativeFile file = NativeFile.openRead(path);
         try {
             if (!file.tryLockShared()) {
-                throw new IOException(path + " is in use: another machine writes to this disk");
+                throw new IOException(path + " is in use: another VM or command has this disk open for writing");
             }
             return readOnly(file, base, baseManifest);
         } catch (IOException e) {
@@ -121,7 +122,7 @@ public final class DeltaVolume implements Volume {
         }
     }
 
-    /** Fails writes to new blocks as on a full disk while only what is the host's own is left. */
+    /** Makes writes to new blocks fail as on a full disk once only the host's reserve ({@link Headroom}) is free. */
     public synchronized DeltaVolume leavingHeadroom() {
         headroom = new Headroom();
         return this;
@@ -145,7 +146,7 @@ public final class DeltaVolume implements Volume {
     private static void checkHeader(NativeFile file, long size, ChunkId baseManifest) throws IOException {
         NativeBuffer header = new NativeBuffer(DeltaFormat.PAGE_BYTES);
         if (file.readUpTo(0, header.address(), DeltaFormat.PAGE_BYTES) < DeltaFormat.PAGE_BYTES) {
-            throw new CorruptChunkException(file.path() + " is no delta file");
+            throw new CorruptChunkException(file.path() + " is not a disk delta file");
         }
         DeltaFormat.Header h = DeltaFormat.header(header.buffer(), file.path());
         if (h.sizeBytes() != size || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
@@ -153,7 +154,7 @@ public final class DeltaVolume implements Volume {
                     + h.sizeBytes() + " bytes, not to " + baseManifest + " of " + size);
         }
         if (file.size() < DeltaFormat.dataPosition(size) + size) {
-            throw new CorruptChunkException(file.path() + " was cut short");
+            throw new CorruptChunkException(file.path() + " is truncated");
         }
     }
 
@@ -209,7 +210,7 @@ public final class DeltaVolume implements Volume {
         }
     }
 
-    /** {@inheritDoc} A zero block is one that is here, so that the base's does not show, and in a hole of the file. */
+    /** {@inheritDoc} A zeroed block is marked as present, so that it hides the base, and is a hole in the file. */
     @Override
     public synchronized void zero(long offset, long length) throws IOException {
         Objects.checkFromIndexSize(offset, /* size= */ length, /* length= */ sizeBytes);
@@ -221,7 +222,7 @@ public final class DeltaVolume implements Volume {
         }
     }
 
-    /** Brings the first and the last block of a range from the base where the range covers them only in part. */
+    /** Copies a range's first and last block from the base if the range covers them only partly. */
     private void copyUpEdges(long offset, long length) throws IOException {
         long end = offset + length;
         unsynced = true;
@@ -247,7 +248,7 @@ public final class DeltaVolume implements Volume {
         }
     }
 
-    /** Brings a block that is about to be written in part from the base, unless it is here. */
+    /** Copies a block from the base before a partial write, unless the block is already present. */
     private void copyUp(long b) throws IOException {
         if (!map.present().contains(b)) {
             long at = b * BLOCK_BYTES;
@@ -268,7 +269,7 @@ public final class DeltaVolume implements Volume {
             file.sync();
             map.commit();
         } catch (DiskFullException e) {
-            // A map page found no room, on a file system that writes nothing in place. It is written by the next flush.
+            // On a copy-on-write file system, rewriting a map page can run out of space. The next flush writes it.
             throw e;
         } catch (IOException e) {
             // The kernel may have dropped what it could not write and would call the next sync a success.
@@ -279,8 +280,8 @@ public final class DeltaVolume implements Volume {
     }
 
     /**
-     * Flushes, and then gives blocks back to the base, which must have the same content there, durably.
-     * Their space is free afterwards.
+     * Flushes, then removes blocks from the delta and frees their space. The base must already hold the same content
+     * durably.
      */
     synchronized void giveBack(List<BlockRange> ranges) throws IOException {
         flush();
@@ -293,14 +294,14 @@ public final class DeltaVolume implements Volume {
             failure = e;
             throw e;
         }
-        // Only now nothing names them any more.
+        // Punch the holes only after the durable map no longer lists the blocks.
         for (BlockRange r : ranges) {
             long at = r.from() * BLOCK_BYTES;
             file.punchHole(dataPosition + at, Math.min(r.to() * BLOCK_BYTES, sizeBytes) - at);
         }
     }
 
-    /** The first blocks that are here, about so many. */
+    /** Returns the first ranges of present blocks, covering about {@code most} blocks. */
     synchronized List<BlockRange> firstPresent(int most) {
         List<BlockRange> first = new ArrayList<>();
         long count = 0;
@@ -316,19 +317,19 @@ public final class DeltaVolume implements Volume {
     /** Blocks {@code from}..{@code to}-1. */
     record BlockRange(long from, long to) {}
 
-    /** Begins to note which blocks are written, with none noted yet. */
+    /** Starts dirty block tracking with an empty set. */
     public synchronized void startTracking() {
         tracked = new DirtyBlocks(DeltaFormat.blocks(sizeBytes));
     }
 
-    /** Ends the noting. */
+    /** Stops dirty block tracking. */
     public synchronized void stopTracking() {
         tracked = null;
     }
 
-    /** Has this one go on noting for another that is written no more. */
+    /** Takes over the dirty block tracking of a volume that no longer receives writes. */
     void trackFor(DeltaVolume other) {
-        DirtyBlocks noted = other.takeTracked(); // Never both locks: a read takes them the other way round.
+        DirtyBlocks noted = other.takeTracked(); // Never hold both locks: a read takes them in the opposite order.
         synchronized (this) {
             tracked = noted;
         }
@@ -340,30 +341,32 @@ public final class DeltaVolume implements Volume {
         return noted;
     }
 
-    /** Puts another disk of the same content below this one; the one before is not closed. */
+    /** Replaces the base with a volume of identical content. Does not close the old base. */
     synchronized void rebase(Volume other) {
         base = other;
     }
 
-    /** Notes blocks as written here although they are not. Only {@link #present} is of use from then on. */
+    /** Marks blocks as written and discards all data. Afterwards only {@link #present} is meaningful. */
     synchronized void remember(DirtyBlocks written) throws IOException {
         written.forEach(b -> map.add(b, b + 1));
-        file.sync(); // Makes the copies of the last commit durable, of which this one overwrites the first.
+        file
+                .sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
+                         // copies.
         map.commit();
         file.punchHole(dataPosition, sizeBytes);
     }
 
     /**
-     * Hands over the numbers of all blocks written since {@link #startTracking()} or the last call, ascending, and
-     * forgets them. Writes go on meanwhile and are noted for the next call.
+     * Reports all blocks written since {@link #startTracking()} or the previous call, in ascending order, and clears
+     * the set. Concurrent writes are tracked for the next call.
      *
-     * @return how many
+     * @return the number of blocks
      */
     public long drainDirty(LongConsumer consumer) {
         DirtyBlocks drained;
         synchronized (this) {
             if (tracked == null) {
-                throw new IllegalStateException("tracking was not started");
+                throw new IllegalStateException("dirty block tracking was not started");
             }
             drained = tracked;
             tracked = new DirtyBlocks(DeltaFormat.blocks(sizeBytes));
@@ -372,7 +375,7 @@ public final class DeltaVolume implements Volume {
         return drained.count();
     }
 
-    /** How many blocks are here. */
+    /** Returns the number of blocks in the delta. */
     public synchronized long presentBlocks() {
         return map.present().count();
     }
@@ -441,7 +444,7 @@ public final class DeltaVolume implements Volume {
         checkOpen();
         if (failure != null) {
             throw new IOException(
-                    file.path() + " takes no writes after a failed sync: " + failure.getMessage(), failure);
+                    file.path() + " accepts no more writes after a failed sync: " + failure.getMessage(), failure);
         }
     }
 }

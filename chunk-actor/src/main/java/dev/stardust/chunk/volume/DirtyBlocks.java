@@ -43,7 +43,7 @@ final class DirtyBlocks {
         }
     }
 
-    /** All members are below this. */
+    /** Returns the exclusive upper bound of the block numbers. */
     long size() {
         return blocks;
     }

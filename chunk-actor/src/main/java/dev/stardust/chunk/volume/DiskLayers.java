@@ -8,19 +8,20 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The files of a disk that a machine writes to: its layers, counted from 0. The delta of layer N is {@code disk-0.delta.N}, or
- * {@code disk-0.delta} for the first, and has what was written to it; {@code disk-0.extents.N} tells which chunks are what lies below it.
+ * Names the files of a VM's writable disk, which consists of copy-on-write layers numbered from 0. Layer N's writes are
+ * in {@code disk-0.delta.N} ({@code disk-0.delta} for layer 0). If the content below layer N has been sealed into
+ * chunks, {@code disk-0.extents.N} lists them.
  *
- * @param extents that of the first layer
- * @param delta that of the first layer
- * @param ground the highest layer that lies on chunks: those below are needed no more
- * @param top the layer that is written to
+ * @param extents the extent map of layer 0
+ * @param delta the delta file of layer 0
+ * @param ground the highest layer that sits directly on chunks; the data of lower layers is no longer needed
+ * @param top the layer that receives writes
  */
 public record DiskLayers(Path extents, Path delta, int ground, int top) {
-    /** The layers that are there; those of a disk that nobody wrote to are one. */
+    /** Finds the existing layers. A disk that was never written has one. */
     public static DiskLayers of(Path extents, Path delta) throws IOException {
         int top = highest(delta, Integer.MAX_VALUE);
-        // A map that is left of a disk of before has no layer.
+        // Ignore extent maps above the top layer, which an earlier disk left behind.
         return new DiskLayers(extents, delta, highest(extents, top), top);
     }
 
@@ -38,12 +39,12 @@ public record DiskLayers(Path extents, Path delta, int ground, int top) {
         return highest;
     }
 
-    /** Which chunks lie below a layer. */
+    /** Returns the extent map of the chunks below a layer. */
     public Path extents(int layer) {
         return numbered(extents, layer);
     }
 
-    /** What was written to a layer. */
+    /** Returns the delta file of a layer. */
     public Path delta(int layer) {
         return numbered(delta, layer);
     }
@@ -52,19 +53,20 @@ public record DiskLayers(Path extents, Path delta, int ground, int top) {
         return layer == 0 ? first : first.resolveSibling(first.getFileName() + "." + layer);
     }
 
-    /** What the delta of a layer says that it lies over; {@code manifest} is what the disk began as. */
+    /** Returns the base id in the header of a layer's delta. {@code manifest} is the disk's original image. */
     static ChunkId below(int layer, ChunkId manifest) {
         return layer == 0 ? manifest : new ChunkId(0, 0, 0, layer);
     }
 
-    /** The layers below another one. */
+    /** Returns the layers below {@code layer}. */
     public DiskLayers below(int layer) {
         return new DiskLayers(extents, delta, Math.min(ground, layer - 1), layer - 1);
     }
 
-    /** Deletes what was written to the disks of a folder, which are as they began then. */
+    /** Deletes all writes to the disks in a directory, which resets them to their original images. */
     public static void clear(Path folder) throws IOException {
-        // Without its first delta a disk of several layers is refused: a crash in between shows nothing wrong.
+        // Delete the first deltas first: a multi-layer disk without one cannot be opened, so a crash exposes no wrong
+        // data.
         for (String files : List.of("*.delta", "*.delta.*", "*.extents.*")) {
             try (DirectoryStream<Path> written = Files.newDirectoryStream(folder, files)) {
                 for (Path file : written) {

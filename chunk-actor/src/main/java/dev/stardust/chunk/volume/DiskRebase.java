@@ -14,9 +14,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * Moves a disk that no machine uses onto another manifest, which may be larger, and keeps its content. All blocks that differ from the
- * new manifest are copied into one new layer. After a crash the disk is the old one or, after {@link #finish}, the new one. Internal:
- * not part of the supported API.
+ * Rebases a disk that no VM is using onto another manifest, which may be larger, and keeps its content. All blocks that
+ * differ from the new manifest are copied into one new layer. After a crash the disk is the old one or, after {@link
+ * #finish}, the new one. Internal: not part of the supported API.
  */
 public final class DiskRebase {
     /** The suffix of the new files. */

@@ -24,9 +24,9 @@ import java.util.UUID;
 import java.util.zip.CRC32C;
 
 /**
- * Where each chunk of a disk lies in the segments of this host: written by the node, read by the worker that serves the
- * disk. Mapped, so that it costs no heap, and so that the worker sees what an {@link ArrivingMap} notes. Little-endian but for
- * the UUID.
+ * Maps each extent of a disk to its chunk's location in this host's segment files. The node writes the file, and the
+ * worker that serves the disk reads it. It is memory-mapped, so it uses no heap and the worker sees the updates that
+ * an {@link ArrivingMap} makes during lazy loading. Little-endian, except for the UUID.
  *
  * <pre>
  *   0  magic "SDEXTENT"                      entry, 56 bytes, ascending, not overlapping
@@ -36,24 +36,24 @@ import java.util.zip.CRC32C;
  *  24  store UUID, 16 bytes                  16  offset of the record in the segment
  *  40  root id of the manifest, 32 bytes     20  1 once the chunk is here, else 0; version 1 may leave it out
  *  72  zeros                                 24  chunk id, 32 bytes
- *  92  CRC32C of all other bytes; version 2: but 12 to 23 of entries
+ *  92  CRC32C of all other bytes; version 2 excludes bytes 12 to 23 of each entry
  *  96  n entries
  * </pre>
  */
 public final class ExtentMap implements Extents {
     private static final long MAGIC = 0x544E455458454453L;
 
-    /** All chunks are here. */
+    /** The format version of a map whose chunks are all on this host. */
     private static final int WHOLE = 1;
 
-    /** Some were not when it was written. */
+    /** The format version of a lazily loaded map: some chunks were missing when it was written. */
     private static final int ARRIVING = 2;
 
     static final int HEADER_BYTES = 96;
     private static final int ENTRY_BYTES = 56;
     private static final int CRC_AT = 92;
 
-    /** In an entry: segment, offset of the record, whether it is there. */
+    /** Offsets within an entry: the location (segment and record offset), the present flag and the chunk id. */
     private static final int PLACE_AT = 12;
 
     private static final int HERE_AT = 20;
@@ -63,7 +63,7 @@ public final class ExtentMap implements Extents {
     private final int count;
     private final long sizeBytes;
 
-    /** The file, if the bytes are a copy of it; else null. */
+    /** The file, if the bytes are a copy and not a mapping; otherwise null. */
     private final Path copied;
 
     private ExtentMap(ByteBuffer bytes, Path copied) {
@@ -74,17 +74,20 @@ public final class ExtentMap implements Extents {
     }
 
     /**
-     * Writes the extent map of a disk, whole and durable or not at all. Every chunk must be in {@code store}, and its
-     * segment stay there as long as the map is used: collections must be told that it is held.
+     * Writes a disk's extent map, atomically and durably. Every chunk must be in {@code store}. While the map is in
+     * use, garbage collection must be told that its segments are held, so that the chunks do not move.
      *
-     * @param root the id that {@code manifest} is stored under
-     * @throws ChunkMissingException when a chunk is not there
+     * @param root the id under which {@code manifest} is stored
+     * @throws ChunkMissingException if a chunk is missing
      */
     public static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
         write(file, manifest, root, store, false);
     }
 
-    /** As the other, also when chunks are not there yet: an {@link ArrivingMap} notes where they are once they have come. */
+    /**
+     * Like {@link #write}, but allows missing chunks. An {@link ArrivingMap} records their locations once they are
+     * fetched.
+     */
     public static void writeArriving(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
         write(file, manifest, root, store, true);
     }
@@ -111,7 +114,7 @@ public final class ExtentMap implements Extents {
         });
     }
 
-    /** Returns whether the chunk is here. */
+    /** Returns whether the chunk is on this host. */
     private static boolean putEntry(ByteBuffer b, int i, Manifest manifest, ChunkStore store, boolean arriving)
             throws IOException {
         ChunkId id = manifest.id(i);
@@ -143,16 +146,17 @@ public final class ExtentMap implements Extents {
     public static ExtentMap open(Path file) throws IOException {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             if (channel.size() < HEADER_BYTES || channel.size() > Integer.MAX_VALUE) {
-                throw new CorruptChunkException(file + " of " + channel.size() + " bytes is no extent map");
+                throw new CorruptChunkException(
+                        file + " is not an extent map: its size of " + channel.size() + " bytes is invalid");
             }
-            // Windows neither replaces nor deletes a file that is mapped, and Java unmaps it at no certain time.
+            // Windows cannot replace or delete a mapped file, and Java gives no control over when it is unmapped.
             boolean copies = HostSystem.HERE == HostSystem.WINDOWS;
             ByteBuffer b = copies
                     ? ByteBuffer.wrap(Files.readAllBytes(file))
                     : channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
             b.order(ByteOrder.LITTLE_ENDIAN);
             if (b.getLong(0) != MAGIC) {
-                throw new CorruptChunkException(file + " is no extent map");
+                throw new CorruptChunkException(file + " is not an extent map");
             }
             if (b.getInt(CRC_AT) != crc(b)) {
                 throw new CorruptChunkException(file + " is damaged: wrong checksum");
@@ -178,7 +182,7 @@ public final class ExtentMap implements Extents {
             end = offset(i) + length(i);
         }
         if (!sound) {
-            throw new CorruptChunkException(file + " contradicts itself");
+            throw new CorruptChunkException(file + " is damaged: its size or entries are inconsistent");
         }
     }
 
@@ -197,7 +201,7 @@ public final class ExtentMap implements Extents {
         return ChunkId.get(bytes, 40);
     }
 
-    /** Whether a chunk is read from that segment, which must then stay as it is: for {@code ChunkStore.collect}. */
+    /** Returns whether the map points into a segment, which {@code ChunkStore.collect} must then not compact. */
     public boolean holds(int segment) {
         for (int i = 0; i < count; i++) {
             if (segment(i) == segment) {
@@ -227,7 +231,7 @@ public final class ExtentMap implements Extents {
         if (bytes.getInt(8) == ARRIVING && bytes.getInt(entry(i) + HERE_AT) == 0) {
             return copied != null && cameSince(i);
         }
-        VarHandle.acquireFence(); // Its place was noted before.
+        VarHandle.acquireFence(); // The location was written before the flag.
         return true;
     }
 
@@ -238,7 +242,9 @@ public final class ExtentMap implements Extents {
             if (now.getInt(HERE_AT) == 0) {
                 return false;
             }
-            channel.read(now.clear(), entry(i)); // Its place was noted before.
+            channel.read(
+                    now.clear(),
+                    entry(i)); // Read again: the location is only guaranteed to be complete after the flag was seen.
         } catch (IOException e) {
             return false;
         }
@@ -260,24 +266,24 @@ public final class ExtentMap implements Extents {
         return ChunkId.get(bytes, entry(i) + ID_AT);
     }
 
-    /** Whether a file that begins so is that disk's map, some of whose chunks were not here when it was written. */
+    /** Returns whether this is the header of a lazily loaded map of the disk with manifest {@code root}. */
     static boolean isArriving(ByteBuffer header, ChunkId root) {
         return header.getLong(0) == MAGIC
                 && header.getInt(8) == ARRIVING
                 && ChunkId.get(header, 40).equals(root);
     }
 
-    /** How many extents a map has that begins so. */
+    /** Returns the number of extents in a map with this header. */
     static int count(ByteBuffer header) {
         return header.getInt(12);
     }
 
-    /** Where in the file it says where the chunk of extent {@code i} lies. */
+    /** Returns the file offset of the location of extent {@code i}. */
     static int placeAt(int i) {
         return entry(i) + PLACE_AT;
     }
 
-    /** Where in the file it says that the chunk of extent {@code i} is here. */
+    /** Returns the file offset of the present flag of extent {@code i}. */
     static int hereAt(int i) {
         return entry(i) + HERE_AT;
     }

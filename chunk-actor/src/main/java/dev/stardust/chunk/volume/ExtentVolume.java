@@ -4,7 +4,10 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.util.Objects;
 
-/** A read-only disk of extents, wherever their bytes are. */
+/**
+ * The base class of read-only disks that consist of extents. Subclasses provide each extent's bytes, and gaps read as
+ * zeros.
+ */
 abstract class ExtentVolume extends ReadOnlyVolume {
     private final Extents extents;
 
@@ -12,14 +15,16 @@ abstract class ExtentVolume extends ReadOnlyVolume {
         this.extents = extents;
     }
 
-    /** Where the bytes of extent {@code i} are, until the next call; asked under this volume's lock. */
+    /**
+     * Returns the address of extent {@code i}'s bytes, valid until the next call. Called with this volume's lock held.
+     */
     abstract long address(int i) throws IOException;
 
     /**
-     * Asks for those chunks of a range that are not here.
+     * Requests the chunks of a range that are not on this host.
      *
-     * @param first its first extent
-     * @throws ChunksAwaitedException if there are any
+     * @param first the range's first extent
+     * @throws ChunksAwaitedException if any chunk is missing
      */
     void require(int first, long offset, long end) throws ChunksAwaitedException {}
 

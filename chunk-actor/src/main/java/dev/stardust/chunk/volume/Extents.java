@@ -1,6 +1,6 @@
 package dev.stardust.chunk.volume;
 
-/** Where the chunks of a disk lie in it, ascending and without overlaps; between them it is zero. */
+/** The offsets and lengths of a disk's chunks, ascending and without overlaps. Gaps read as zeros. */
 interface Extents {
     /** Size of the disk in bytes. */
     long sizeBytes();

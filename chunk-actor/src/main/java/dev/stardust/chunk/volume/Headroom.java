@@ -6,8 +6,8 @@ import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 
 /**
- * What guests leave of a disk to their host, so that it can write down what it does, as the removal of a VM, and start: the last
- * 64 MiB, or a sixteenth of a smaller disk.
+ * The free space that guest writes must leave on the host's disk: 64 MiB, or a sixteenth of a small disk. The node
+ * needs this reserve to start and to record changes such as the removal of a VM.
  */
 public final class Headroom {
     private static final long BYTES = 64 << 20;
@@ -17,12 +17,12 @@ public final class Headroom {
 
     Headroom() {}
 
-    /** How many bytes that is of a disk of this size. */
+    /** Returns the reserve in bytes for a disk of this size. */
     public static long of(long diskBytes) {
         return Math.min(BYTES, diskBytes / SHARE);
     }
 
-    /** @throws DiskFullException when the file system of that file has no more than that left */
+    /** @throws DiskFullException if the file's file system has less free space than the reserve */
     void check(NativeFile file) throws IOException {
         file.statfs(statfs.address());
         long blockBytes = statfs.buffer().getLong(NativeFile.BLOCK_BYTES_AT);

@@ -18,18 +18,18 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 
 /**
- * A disk of a store: a {@link TinyVolume} and, once something is written, a {@link DeltaVolume} over it; below lie others of its
- * kind that are written no more, and in the end a manifest or zeros. {@link #deduplicate} moves what was written into
- * chunks. Thread safe.
+ * A writable volume of a local store, built from copy-on-write layers. The top consists of a {@link TinyVolume} and,
+ * after the first write, a {@link DeltaVolume} over it. Below are frozen volumes of the same kind, and at the bottom a
+ * manifest or zeros. {@link #deduplicate} moves written data into chunks. Thread safe.
  */
 public final class LayeredVolume implements Volume {
-    /** Ends the name of a volume's first file. */
+    /** The suffix of a volume's main file. */
     public static final String SUFFIX = ".tiny";
 
     private static final String DELTA_SUFFIX = ".delta";
     private static final int WINDOW_BLOCKS = TinyVolume.WINDOW_BYTES / DeltaVolume.BLOCK_BYTES;
 
-    /** Windows that are moved into chunks at a time: 4 MiB. */
+    /** The number of windows that are moved into chunks per batch: 4 MiB. */
     private static final int BATCH = 64;
 
     private final Path file;
@@ -38,7 +38,7 @@ public final class LayeredVolume implements Volume {
     private volatile DeltaVolume delta;
     private final ReentrantLock deduplicating = new ReentrantLock();
 
-    /** The windows that were written since a batch of them was begun to be moved; null while none is. */
+    /** The windows written since the current deduplication batch started; null between batches. */
     private DirtyBlocks rewritten;
 
     private LayeredVolume(Path file, Below below, TinyVolume tiny, DeltaVolume delta) {
@@ -48,17 +48,17 @@ public final class LayeredVolume implements Volume {
         this.delta = delta;
     }
 
-    /** What lies below: one of both, or neither for zeros. */
+    /** A volume's backing store: a manifest, a frozen layer, or neither for zeros. */
     public record Below(Manifest manifest, LayeredVolume layer) {
-        /** Nothing: the disk is zero where it was not written. */
+        /** No backing store: unwritten ranges read as zeros. */
         public static final Below ZEROS = new Below(null, null);
 
-        /** An image. */
+        /** Returns a backing store that is an image. */
         public static Below of(Manifest manifest) {
             return new Below(manifest, null);
         }
 
-        /** A volume that is written no more; it is closed with the one above it. */
+        /** Returns a backing store that is a frozen volume, which is closed with the volume above it. */
         public static Below of(LayeredVolume layer) {
             return new Below(null, layer);
         }
@@ -78,36 +78,36 @@ public final class LayeredVolume implements Volume {
         return Manifest.builder(sizeBytes).build();
     }
 
-    /** Writes the file of a volume to which nothing was written, in place of one that is there; durable on return. */
+    /** Durably creates the file of an unwritten volume, replacing any existing file. */
     public static void create(Path file, TinyHeader header) throws IOException {
         TinyVolume.create(file, header);
     }
 
     /**
-     * Writes the file of a volume that was not there; durable on return. A crash may leave an empty file.
+     * Durably creates the file of a new volume. A crash may leave an empty file.
      *
-     * @throws java.nio.file.FileAlreadyExistsException when it is there
+     * @throws java.nio.file.FileAlreadyExistsException if the file exists
      */
     public static void createNew(Path file, TinyHeader header) throws IOException {
         TinyVolume.createNew(file, header);
     }
 
-    /** What a volume is. */
+    /** Reads a volume's header. */
     public static TinyHeader header(Path file) throws IOException {
         return TinyVolume.header(file);
     }
 
-    /** Whether a volume is as it was made, told without opening it; what lies below does not count. */
+    /** Returns whether a volume's top layer has no writes, without opening the volume. */
     public static boolean isEmpty(Path file) throws IOException {
         return Files.size(file) == TinyFormat.HEADER_BYTES && !Files.exists(deltaFile(file, header(file)));
     }
 
-    /** Calls for each chunk that the volume itself needs, not counting what lies below. */
+    /** Lists the chunks of the volume's top layer. */
     public static void forEachChunk(Path file, Consumer<ChunkId> consumer) throws IOException {
         TinyVolume.forEachChunk(file, consumer);
     }
 
-    /** Where the delta of a volume is, if it has one. */
+    /** Returns the path of a volume's delta file, which may not exist. */
     public static Path deltaFile(Path file, TinyHeader header) {
         String name = file.getFileName().toString();
         String begin = name.substring(0, name.length() - SUFFIX.length());
@@ -117,9 +117,9 @@ public final class LayeredVolume implements Volume {
     /**
      * Opens a volume.
      *
-     * @param writable whether it may be written to; then nobody else has it open so
-     * @throws dev.stardust.chunk.chunk.CorruptChunkException when a file is damaged
-     * @throws IOException when another has it open
+     * @param writable whether to allow writes, which takes an exclusive lock
+     * @throws dev.stardust.chunk.chunk.CorruptChunkException if a file is damaged
+     * @throws IOException if the volume is locked
      */
     public static LayeredVolume open(Path file, boolean writable, Below below, ChunkReader chunks) throws IOException {
         TinyHeader header = header(file);
@@ -198,11 +198,11 @@ public final class LayeredVolume implements Volume {
     }
 
     /**
-     * Moves what was written into chunks of the store, so that it is there once, whoever else has it, and gives its space in the
-     * delta back. Reading and writing go on meanwhile; what is written meanwhile stays for the next time.
+     * Moves written data into the chunk store, where identical data is stored once, and frees its space in the delta.
+     * Reads and writes continue. Data written concurrently stays in the delta until the next call.
      *
-     * @param sink takes the chunks; the caller sees to it that none is collected before this returns
-     * @return bytes that were moved
+     * @param sink receives the chunks; the caller must protect them from garbage collection until this returns
+     * @return the bytes moved
      */
     public long deduplicate(ChunkSink sink) throws IOException {
         deduplicating.lock();
@@ -273,7 +273,10 @@ public final class LayeredVolume implements Volume {
         return windows.stream().mapToLong(w -> tiny.windowBytes(w.number())).sum();
     }
 
-    /** The manifest of the disk as it is now, all layers in one; it must not change meanwhile. Durable after the sink's sync. */
+    /**
+     * Flattens all layers into chunks and returns the manifest. The disk must not change meanwhile. The chunks are
+     * durable after the sink's next sync.
+     */
     public Manifest seal(ChunkSink sink, int threads) throws IOException {
         DirtyBlocks written = new DirtyBlocks(DeltaFormat.blocks(sizeBytes()));
         addWritten(written, null);
@@ -291,12 +294,12 @@ public final class LayeredVolume implements Volume {
         return below.layer();
     }
 
-    /** Its first file. */
+    /** Returns the volume's main file. */
     Path file() {
         return file;
     }
 
-    /** Adds the blocks at which it differs from the layer {@code from}, or from the image at the bottom if that is null. */
+    /** Adds the blocks that may differ from the layer {@code from}, or from the bottom image if that is null. */
     void addWritten(DirtyBlocks blocks, LayeredVolume from) {
         if (this == from) {
             return;
@@ -306,7 +309,7 @@ public final class LayeredVolume implements Volume {
         }
         long belowBytes = below.sizeBytes(sizeBytes());
         if (belowBytes > sizeBytes()) {
-            // What it cut off is zero above it.
+            // The range that this layer truncated reads as zeros in higher layers.
             blocks.addRange(sizeBytes() / DeltaVolume.BLOCK_BYTES, DeltaFormat.blocks(belowBytes));
         }
         tiny.addOwn(blocks);
@@ -327,7 +330,7 @@ public final class LayeredVolume implements Volume {
         return d == null ? 0 : d.presentBlocks() * DeltaVolume.BLOCK_BYTES;
     }
 
-    /** Bytes of its windows that are chunks; layers below are not counted. */
+    /** Returns the bytes of this layer that are already in chunks, excluding lower layers. */
     public long ownBytes() {
         return (long) tiny.ownWindows() * TinyVolume.WINDOW_BYTES;
     }

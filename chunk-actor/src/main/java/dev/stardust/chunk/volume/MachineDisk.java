@@ -14,24 +14,25 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 
 /**
- * A disk that a machine writes to, as layers of {@link DiskLayers}. While it is in use its top layer can be frozen, which takes no time,
- * and what was frozen become chunks, which then take its place. Thread safe.
+ * A VM's writable disk, stored as copy-on-write layers ({@link DiskLayers}) over chunks. For a snapshot, the top layer
+ * can be frozen instantly while the VM runs. The frozen layers are then sealed into chunks, which replace them. Thread
+ * safe.
  */
 public final class MachineDisk implements Volume {
-    /** Who may have the disk at the same time. */
+    /** The access mode, which determines who else may open the disk. */
     public enum Use {
-        /** Nobody else. */
+        /** Exclusive access. */
         WRITE,
-        /** Others that read. */
+        /** Shared with other readers. */
         READ,
-        /** Anybody: its layers are frozen. */
+        /** No locking, because the layers are frozen. */
         FROZEN
     }
 
-    /** Reads the chunks of a map. */
+    /** Opens the read-only chunks at the bottom of the disk. */
     @FunctionalInterface
     public interface Ground {
-        /** The disk that the map tells of. */
+        /** Returns the volume that the extent map describes. */
         Volume open(ExtentMap map) throws IOException;
     }
 
@@ -42,19 +43,19 @@ public final class MachineDisk implements Volume {
     private final Ground grounds;
     private final Use use;
 
-    /** Those above chunks. */
+    /** The layers above the chunks, by number. */
     private final TreeMap<Integer, DeltaVolume> layers = new TreeMap<>();
 
-    /** Layer 0. When it lies below chunks it only tells what was written before they were made. */
+    /** Layer 0. After a rebase it holds no data, and only records which blocks were written before the rebase. */
     private DeltaVolume first;
 
     private Volume ground;
     private volatile DeltaVolume top;
 
-    /** Held, before this, by what changes layers below the top while the guest writes. */
+    /** Held while lower layers are merged or rebased. Acquire it before the lock on this. */
     private final Object tidying = new Object();
 
-    /** Made ahead, to be the next top. */
+    /** The next top layer, created in advance. */
     private DeltaVolume next;
 
     private volatile boolean closing;
@@ -67,10 +68,10 @@ public final class MachineDisk implements Volume {
     }
 
     /**
-     * Opens a disk. The first delta is made if it is not there and the disk may be written to.
+     * Opens a disk. In write mode, creates the first delta if it is missing.
      *
-     * @throws CorruptChunkException when a file is damaged or missing
-     * @throws IOException when another has it open in whose way this would be
+     * @throws CorruptChunkException if a file is damaged or missing
+     * @throws IOException if the disk is open in a conflicting mode
      */
     public static MachineDisk open(DiskLayers files, Ground grounds, Use use) throws IOException {
         MachineDisk disk = new MachineDisk(files, grounds, use);
@@ -102,13 +103,14 @@ public final class MachineDisk implements Volume {
         requireDelta(0);
         first = delta(0, ground, null);
         if (use == Use.WRITE) {
-            forgetBelow(files.ground()); // What a crash has left.
+            forgetBelow(files.ground()); // Completes a rebase that a crash interrupted.
         }
     }
 
     private void requireDelta(int layer) throws CorruptChunkException {
         if (!Files.exists(files.delta(layer))) {
-            throw new CorruptChunkException(files.delta(layer) + " is missing: the disk is not whole without it");
+            throw new CorruptChunkException(
+                    "cannot open the disk: its layer file " + files.delta(layer) + " is missing");
         }
     }
 
@@ -134,7 +136,7 @@ public final class MachineDisk implements Volume {
             if (now == top) {
                 throw e;
             }
-            read(offset, address, length); // That layer was taken away meanwhile.
+            read(offset, address, length); // The top layer was removed during the read.
         }
     }
 
@@ -153,7 +155,7 @@ public final class MachineDisk implements Volume {
         top.zero(offset, length);
     }
 
-    /** {@inheritDoc} Also what was written to layers that are frozen by now. */
+    /** {@inheritDoc} This includes writes to layers that have since been frozen. */
     @Override
     public synchronized void flush() throws IOException {
         for (DeltaVolume layer : layers.values()) {
@@ -161,19 +163,19 @@ public final class MachineDisk implements Volume {
         }
     }
 
-    /** Makes the next layer ahead, so that {@link #freeze} takes no time. */
+    /** Creates the next layer in advance, so that {@link #freeze} is instant. */
     public synchronized void prepareFreeze() throws IOException {
         if (next == null) {
             int number = layers.lastKey() + 1;
-            Files.deleteIfExists(files.extents(number)); // Of a disk of before.
+            Files.deleteIfExists(files.extents(number)); // An earlier disk may have left this map behind.
             next = delta(number, top, DiskLayers.below(number, null));
         }
     }
 
     /**
-     * Freezes what was written and puts a new layer on top.
+     * Freezes the current layers and adds an empty one on top.
      *
-     * @return the number of that layer
+     * @return the new layer's number
      */
     public synchronized int freeze() throws IOException {
         prepareFreeze();
@@ -184,18 +186,19 @@ public final class MachineDisk implements Volume {
         return layers.lastKey();
     }
 
-    /** Takes the top layer away again, of which nothing came; what was written to it goes into the one below. */
+    /** Undoes a {@link #freeze}, for example after a failed snapshot: merges the top layer into the one below. */
     public void thaw(int layer) throws IOException {
         synchronized (tidying) {
             while (!closing && thawSome(layer)) {
-                LockSupport.parkNanos(THAW_REST_NS); // The guest writes meanwhile.
+                LockSupport.parkNanos(THAW_REST_NS); // Lets the guest write between batches.
             }
         }
     }
 
     private synchronized boolean thawSome(int layer) throws IOException {
         if (next != null || layers.size() < 2 || layers.lastKey() != layer) {
-            throw new IllegalArgumentException("layer " + layer + " of " + files.delta() + " is not on top of another");
+            throw new IllegalArgumentException("cannot merge layer " + layer + " of " + files.delta()
+                    + ": it must be the top layer, above another layer, with no freeze pending");
         }
         DeltaVolume below = layers.lowerEntry(layer).getValue();
         List<DeltaVolume.BlockRange> batch = top.firstPresent(THAWED_BLOCKS);
@@ -222,8 +225,8 @@ public final class MachineDisk implements Volume {
     }
 
     /**
-     * Lets chunks take the place of what lies below a layer, whose space is free afterwards. The layer's map of extents must be
-     * there, and tell of the same content.
+     * Replaces the layers below {@code layer} with chunks, and frees their space. The layer's extent map must exist and
+     * describe the same content.
      */
     public void rebase(int layer) throws IOException {
         synchronized (tidying) {
@@ -234,7 +237,8 @@ public final class MachineDisk implements Volume {
                 if (!layers.containsKey(layer) || layer == layers.firstKey() || chunks.sizeBytes() != sizeBytes()) {
                     chunks.close();
                     throw new IllegalArgumentException(
-                            "layer " + layer + " of " + files.delta() + " cannot lie on " + files.extents(layer));
+                            "cannot rebase layer " + layer + " of " + files.delta() + " onto " + files.extents(layer)
+                                    + ": the layer is unknown or the lowest, or the sizes differ");
                 }
                 layers.get(layer).rebase(chunks);
                 first.rebase(chunks);
@@ -252,7 +256,7 @@ public final class MachineDisk implements Volume {
         }
     }
 
-    /** Deletes what lies between the first layer and that one, and has the first tell what was written there. */
+    /** Deletes the layers between layer 0 and {@code layer}, and records their written blocks in layer 0. */
     private void forgetBelow(int layer) throws IOException {
         for (int n = 1; n < layer; n++) {
             if (Files.exists(files.delta(n))) {
@@ -269,32 +273,35 @@ public final class MachineDisk implements Volume {
         first.remember(new DirtyBlocks(0));
     }
 
-    /** The manifest of the disk as it is, whose layers are frozen. Chunks are durable after the sink's next sync. */
+    /**
+     * Converts the disk, whose layers must be frozen, into chunks and returns the manifest. The chunks are durable
+     * after the sink's next sync.
+     */
     public Manifest seal(Manifest below, ChunkSink sink, int threads) throws IOException {
         DirtyBlocks written = new DirtyBlocks(DeltaFormat.blocks(sizeBytes()));
         layers.values().forEach(layer -> written.addAll(layer.present()));
         return Sealer.seal(below, this, written, sink, threads);
     }
 
-    /** Begins to note which blocks are written, with none noted yet. */
+    /** Starts dirty block tracking with an empty set. */
     public synchronized void startTracking() {
         top.startTracking();
     }
 
-    /** Ends the noting. */
+    /** Stops dirty block tracking. */
     public synchronized void stopTracking() {
         top.stopTracking();
     }
 
     /**
-     * Hands over the numbers of all blocks written since {@link #startTracking()} or the last call, ascending, and
-     * forgets them. Writes go on meanwhile and are noted for the next call.
+     * Reports all blocks written since {@link #startTracking()} or the previous call, in ascending order, and clears
+     * the set. Later writes are tracked for the next call.
      */
     public synchronized void drainDirty(LongConsumer consumer) {
         top.drainDirty(consumer);
     }
 
-    /** Hands over the numbers of all blocks that may differ from what the disk began as, ascending, as of now. */
+    /** Reports all blocks that may currently differ from the disk's original image, in ascending order. */
     public void forEachWritten(LongConsumer consumer) {
         DirtyBlocks written;
         synchronized (tidying) {

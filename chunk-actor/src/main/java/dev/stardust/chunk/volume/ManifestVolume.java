@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * A read-only disk made of the chunks that an extent map or a manifest names. Every chunk is verified against its id when it is read
- * from its segment, and stays decompressed for a while, so that a sequential reader decompresses each once.
+ * A read-only disk that consists of the chunks listed in an extent map or a manifest. Each chunk is verified against
+ * its id when it is read from its segment, and is then cached, so that a sequential reader decompresses it only once.
  */
 public final class ManifestVolume extends ExtentVolume {
     private final ChunkCache cache;
@@ -21,15 +21,16 @@ public final class ManifestVolume extends ExtentVolume {
         cache = new ChunkCache(loader);
     }
 
-    /** As the other, of a disk whose chunks are all here. */
+    /** Opens a disk whose chunks are all on this host. */
     static ManifestVolume of(ExtentMap extents, SegmentReader segments) throws IOException {
         return of(extents, segments, numbers -> {});
     }
 
     /**
-     * Serves {@code extents} from {@code segments}, which stays open for its whole life and is not closed by it.
+     * Opens a disk that reads {@code extents} from {@code segments}. The caller keeps {@code segments} open and closes
+     * it.
      *
-     * @param awaited is asked for extents that are to be read and are not here, again with each read, on the reading thread
+     * @param awaited receives the missing extents of each read attempt, on the reading thread
      */
     public static ManifestVolume of(ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited)
             throws IOException {
@@ -42,9 +43,9 @@ public final class ManifestVolume extends ExtentVolume {
     }
 
     /**
-     * As the other, but a read of a damaged chunk waits until the store's owner has mended it.
+     * Opens a disk on which a read of a damaged chunk waits until the node has repaired it.
      *
-     * @param damaged is told of such extents, again with each read, on the reading thread
+     * @param damaged receives the damaged extents of each read attempt, on the reading thread
      */
     public static ManifestVolume of(
             ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited, Consumer<int[]> damaged)
@@ -60,7 +61,9 @@ public final class ManifestVolume extends ExtentVolume {
         }
     }
 
-    /** Serves a manifest's chunks from the store that has them, which is not closed by it. */
+    /**
+     * Opens a disk that reads a manifest's chunks from {@code chunks}. Closing the disk does not close {@code chunks}.
+     */
     public static ManifestVolume of(Manifest manifest, ChunkReader chunks) {
         return new ManifestVolume(
                 new ManifestExtents(manifest),
@@ -68,7 +71,7 @@ public final class ManifestVolume extends ExtentVolume {
                 numbers -> {});
     }
 
-    /** {@link Extents} as a manifest has them. */
+    /** Adapts a manifest to {@link Extents}. */
     private record ManifestExtents(Manifest manifest) implements Extents {
         @Override
         public long sizeBytes() {

@@ -11,13 +11,18 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * Reads the chunks of an extent map, and has the node mend those that are damaged: the read waits for a {@link MendNote}. It fails as it
- * would have if the node finds no good copy, or says nothing for a minute. Not thread safe.
+ * Reads the chunks of an extent map, and asks the node to repair damaged ones. Such a read is retried until a {@link
+ * MendNote} appears. It fails with the original error if the node finds no good copy or does not respond within a
+ * minute. Not thread safe.
  */
 final class MendingLoader implements ChunkCache.Loader {
     static final long PATIENCE_NS = TimeUnit.MINUTES.toNanos(1);
 
-    /** @param before the note that there was then, which is no answer */
+    /**
+     * A pending repair request.
+     *
+     * @param before the note that existed before the request, which is not its response
+     */
     private record Asked(Optional<MendNote> before, long atNs) {}
 
     private final ExtentMap extents;
@@ -26,7 +31,7 @@ final class MendingLoader implements ChunkCache.Loader {
     private final LongSupplier clockNs;
     private final Map<Integer, Asked> asked = new HashMap<>();
 
-    /** @param damaged is told of an extent again with each read that waits for it */
+    /** @param damaged receives an extent on each read attempt that waits for its repair */
     MendingLoader(ExtentMap extents, SegmentReader segments, Consumer<int[]> damaged, LongSupplier clockNs) {
         this.extents = extents;
         this.segments = segments;
@@ -57,12 +62,13 @@ final class MendingLoader implements ChunkCache.Loader {
         }
     }
 
-    /** Whether an answer is still to be waited for. */
+    /** Requests a repair, and returns whether to keep waiting for the response. */
     private boolean ask(int i, Optional<MendNote> note) {
         long nowNs = clockNs.getAsLong();
         Asked first = asked.computeIfAbsent(i, extent -> new Asked(note, nowNs));
         if (note.isPresent() && !note.equals(first.before())) {
-            asked.remove(i); // The next read asks anew: a host that has a copy may be back by then.
+            asked.remove(
+                    i); // The next read requests the repair again, because a host with a replica may be back by then.
             return false;
         }
         damaged.accept(new int[] {i});

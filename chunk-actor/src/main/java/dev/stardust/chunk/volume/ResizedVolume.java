@@ -4,7 +4,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.util.Objects;
 
-/** A read-only disk that begins as another, has a size of its own, and is zero behind the other's end. */
+/** A read-only view of another disk with a different size. Bytes beyond the other disk's end read as zeros. */
 final class ResizedVolume extends ReadOnlyVolume {
     private final Volume volume;
     private final long sizeBytes;
@@ -14,7 +14,10 @@ final class ResizedVolume extends ReadOnlyVolume {
         this.sizeBytes = sizeBytes;
     }
 
-    /** A disk of that size; the other one itself if it has it. The other is closed with it. */
+    /**
+     * Returns a view of this size, or {@code volume} itself if the size matches. Closing the view closes {@code
+     * volume}.
+     */
     static Volume of(Volume volume, long sizeBytes) {
         return volume.sizeBytes() == sizeBytes ? volume : new ResizedVolume(volume, sizeBytes);
     }

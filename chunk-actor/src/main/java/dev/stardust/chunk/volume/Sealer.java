@@ -7,7 +7,10 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
 
-/** Turns a disk that was written to into chunks again, reading only what the writes touched. */
+/**
+ * Converts a modified disk into chunks and a new manifest, for example for a snapshot. It reads only the extents that
+ * writes have touched, and reuses the base's other chunks.
+ */
 public final class Sealer {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int BLOCK_BYTES = DeltaVolume.BLOCK_BYTES;
@@ -24,17 +27,18 @@ public final class Sealer {
     }
 
     /**
-     * The manifest of the disk as it is now. Extents of the base that no written block touches are taken over; the
-     * others, and blocks written where the base has a hole, are read through {@code delta} and cut anew. The disk must
-     * not change meanwhile. Chunks are durable after the sink's next sync.
+     * Returns the manifest of the disk's current content. Untouched extents of the base are reused. Touched extents,
+     * and blocks written into the base's holes, are read through {@code delta} and split again. The disk must not
+     * change meanwhile. The chunks are durable after the sink's next sync.
      *
-     * @param base the manifest that {@code delta} lies over
-     * @param threads how many threads hash and compress
+     * @param base the manifest below {@code delta}
+     * @param threads the number of threads that hash and compress
      */
     public static Manifest seal(Manifest base, DeltaVolume delta, ChunkSink sink, int threads) throws IOException {
         long size = delta.sizeBytes();
         if (base.sizeBytes() != size) {
-            throw new IllegalArgumentException("the base has " + base.sizeBytes() + " bytes, the disk " + size);
+            throw new IllegalArgumentException(
+                    "the base image has " + base.sizeBytes() + " bytes, but the disk has " + size);
         }
         return seal(base, delta, delta.present(), sink, threads);
     }

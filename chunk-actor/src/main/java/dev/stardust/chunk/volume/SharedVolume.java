@@ -5,8 +5,8 @@ import java.io.IOException;
 import java.util.function.IntConsumer;
 
 /**
- * A read-only disk whose bytes lie in this host's memory once for all who read it, as far as they were brought there. What is
- * not there yet is asked for, and read from its chunks.
+ * A read-only disk that reads from the host's shared memory cache, which all VMs with the same image use. On a miss, it
+ * asks the node to cache the extent and reads the chunk itself.
  */
 public final class SharedVolume extends ExtentVolume {
     private final SharedView shared;
@@ -21,11 +21,11 @@ public final class SharedVolume extends ExtentVolume {
     }
 
     /**
-     * A disk.
+     * Creates the disk.
      *
-     * @param own the same, for this reader alone
-     * @param shared closed with it
-     * @param missing hears of each extent that was not there when it was read, on the reading thread
+     * @param own the same disk without the shared cache, used on a miss
+     * @param shared the cache, which is closed with the disk
+     * @param missing receives each extent that was a cache miss, on the reading thread
      */
     public static SharedVolume of(ManifestVolume own, SharedView shared, IntConsumer missing) {
         return new SharedVolume(shared, own, missing);

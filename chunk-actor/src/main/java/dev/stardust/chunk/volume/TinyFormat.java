@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * The layout of a tiny volume's file; little-endian.
+ * The file layout of a {@link TinyVolume}, which overrides 64 KiB windows of a base disk with chunks. Little-endian.
  *
  * <pre>
  *  header, 64 bytes                              entry, 48 bytes, appended; a later one replaces an earlier of its offset
@@ -15,11 +15,11 @@ import java.util.zip.CRC32C;
  *   8  version, 1, 2 bytes                       32  offset in the volume, 6 bytes, a multiple of 65536
  *  10  flags, 2 bytes: bit 0, the base is a      38  length - 1, 2 bytes
  *      layer                                     40  flags, 0
- *  12  entries that are durable for sure         44  CRC32C of bytes 0..43
+ *  12  entries known to be durable               44  CRC32C of bytes 0..43
  *  16  base, 32 bytes: root id of a manifest,
  *      or a layer's id; zeros for none
  *  48  size in bytes
- *  56  number that its delta names
+ *  56  generation number, repeated in the delta's header
  *  60  CRC32C of bytes 0..59
  * </pre>
  */
@@ -27,7 +27,7 @@ final class TinyFormat {
     static final int HEADER_BYTES = 64;
     static final int ENTRY_BYTES = 48;
 
-    /** Bytes of the volume that an entry stands for, but the last. */
+    /** The bytes of the volume that one entry covers. The last window may be shorter. */
     static final int WINDOW_BYTES = 1 << 16;
 
     private static final long MAGIC = 0x004C4F56594E4954L;
@@ -41,7 +41,7 @@ final class TinyFormat {
     /** An entry: the window at {@code offset} holds the {@code length} bytes of a chunk. */
     record Entry(ChunkId id, long offset, int length) {}
 
-    /** Writes a header that tells of so many entries that are durable for sure. */
+    /** Writes a header that records {@code entries} entries as known to be durable. */
     static void putHeader(ByteBuffer b, TinyHeader h, int entries) {
         b.putLong(0, MAGIC);
         b.putShort(8, (short) VERSION);
@@ -55,21 +55,24 @@ final class TinyFormat {
 
     static TinyHeader header(ByteBuffer b, Object file) throws CorruptChunkException, UnsupportedVersionException {
         if (b.getLong(0) != MAGIC) {
-            throw new CorruptChunkException(file + " is no volume");
+            throw new CorruptChunkException(file + " is not a volume file");
         }
         if (b.getInt(HEADER_CRC_AT) != crc(b, 0, HEADER_CRC_AT)) {
-            throw new CorruptChunkException(file + " is damaged: wrong checksum of its header");
+            throw new CorruptChunkException(file + " is damaged: its header has a wrong checksum");
         }
         UnsupportedVersionException.check(file, b.getShort(8), VERSION);
         int flags = b.getShort(10);
         long size = b.getLong(48);
         if ((flags & ~BASE_IS_LAYER) != 0 || b.getInt(12) < 0 || size < 1 || size > DeltaVolume.MAX_SIZE_BYTES) {
-            throw new CorruptChunkException(file + " contradicts itself in its header");
+            throw new CorruptChunkException(file + " is damaged: its header is inconsistent");
         }
         return new TinyHeader(ChunkId.get(b, 16), flags == BASE_IS_LAYER, size, b.getInt(56));
     }
 
-    /** How many entries are durable for sure: what is wrong with one of them is damage. */
+    /**
+     * Returns the number of entries that are known to be durable. An invalid one among them is damage, not a torn
+     * write.
+     */
     static int durableEntries(ByteBuffer header) {
         return header.getInt(12);
     }
@@ -83,7 +86,7 @@ final class TinyFormat {
         b.putInt(at + ENTRY_CRC_AT, crc(b, at, ENTRY_CRC_AT));
     }
 
-    /** The entry there, or null if it is not sound or does not fit a volume of that size. */
+    /** Returns the entry at {@code at}, or null if it is invalid or does not fit a volume of this size. */
     static Entry entry(ByteBuffer b, int at, long sizeBytes) {
         if (b.getInt(at + ENTRY_CRC_AT) != crc(b, at, ENTRY_CRC_AT) || b.getInt(at + 40) != 0) {
             return null;

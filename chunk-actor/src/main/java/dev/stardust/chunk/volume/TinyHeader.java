@@ -3,15 +3,15 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 
 /**
- * What a volume of a store is, but for what was written to it.
+ * The header of a volume in a local store: its size and backing store, without its written data.
  *
- * @param base what lies below: the root id of a manifest, or the id of a layer; {@link ChunkId#ZERO} for zeros
- * @param baseIsLayer which of both
- * @param sizeBytes its size, whatever the size of what lies below
- * @param number told again in the header of its delta, so that a delta of earlier is not taken for it
+ * @param base the backing store: a manifest's root id, a layer's id, or {@link ChunkId#ZERO} for zeros
+ * @param baseIsLayer whether {@code base} is a layer's id
+ * @param sizeBytes the volume's size, which may differ from that of the backing store
+ * @param number a generation number that the delta's header repeats, so that a stale delta is not used
  */
 public record TinyHeader(ChunkId base, boolean baseIsLayer, long sizeBytes, int number) {
-    /** What its delta says it lies over. */
+    /** Returns the base id that the header of this volume's delta must contain. */
     ChunkId deltaBase() {
         return new ChunkId(0, 0, 0, Integer.toUnsignedLong(number));
     }

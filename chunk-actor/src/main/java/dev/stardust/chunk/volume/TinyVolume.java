@@ -15,8 +15,9 @@ import java.util.function.Consumer;
 import org.agrona.collections.Long2ObjectHashMap;
 
 /**
- * A disk that is a base with some windows of 64 KiB of its own, each a chunk of a store: 64 bytes of file when it has none,
- * whatever its size, and 48 for each. Read-only as a volume; windows are replaced by {@link #replace}. Thread safe.
+ * A compact volume layer that overrides individual 64 KiB windows of a base disk with chunks. Its file takes 64 bytes
+ * plus 48 per overridden window, regardless of the disk's size. It rejects writes; only {@link #replace} changes it.
+ * Thread safe.
  */
 final class TinyVolume extends ReadOnlyVolume {
     static final int WINDOW_BYTES = TinyFormat.WINDOW_BYTES;
@@ -33,7 +34,7 @@ final class TinyVolume extends ReadOnlyVolume {
     private final NativeBuffer head = new NativeBuffer(TinyFormat.HEADER_BYTES);
     private int entries;
 
-    /** How many of them the header in the file tells of. */
+    /** The number of entries that the header on disk records. */
     private int toldEntries;
 
     private TinyVolume(NativeFile file, TinyHeader header, Volume base, ChunkReader chunks) {
@@ -43,7 +44,7 @@ final class TinyVolume extends ReadOnlyVolume {
         this.chunks = chunks;
     }
 
-    /** Writes the file of a volume that has nothing of its own, in place of one that is there; durable on return. */
+    /** Durably creates the file of a volume without overrides, replacing any existing file. */
     static void create(Path path, TinyHeader header) throws IOException {
         NativeBuffer bytes = new NativeBuffer(TinyFormat.HEADER_BYTES);
         TinyFormat.putHeader(bytes.buffer(), header, 0);
@@ -51,10 +52,10 @@ final class TinyVolume extends ReadOnlyVolume {
     }
 
     /**
-     * Writes the file of a volume that was not there; durable on return. By one sync that does something: that of the folder
-     * finds its work done. A crash may leave an empty file, which no volume has.
+     * Durably creates the file of a new volume. Only the file's sync is costly; the directory sync then has nothing
+     * left to do. A crash may leave an empty file, which is never a valid volume.
      *
-     * @throws FileAlreadyExistsException when it is there
+     * @throws FileAlreadyExistsException if the file exists
      */
     static void createNew(Path path, TinyHeader header) throws IOException {
         NativeBuffer bytes = new NativeBuffer(TinyFormat.HEADER_BYTES);
@@ -76,12 +77,12 @@ final class TinyVolume extends ReadOnlyVolume {
     private static NativeBuffer readHeader(NativeFile file) throws IOException {
         NativeBuffer header = new NativeBuffer(TinyFormat.HEADER_BYTES);
         if (file.readUpTo(0, header.address(), TinyFormat.HEADER_BYTES) < TinyFormat.HEADER_BYTES) {
-            throw new CorruptChunkException(file.path() + " is no volume");
+            throw new CorruptChunkException(file.path() + " is not a volume file");
         }
         return header;
     }
 
-    /** Calls for each chunk that the windows of a volume are made of; some were replaced since, perhaps. */
+    /** Lists the chunks of all entries, including entries that later ones have replaced. */
     static void forEachChunk(Path path, Consumer<ChunkId> consumer) throws IOException {
         try (NativeFile file = NativeFile.openRead(path)) {
             NativeBuffer head = readHeader(file);
@@ -97,23 +98,23 @@ final class TinyVolume extends ReadOnlyVolume {
     /**
      * Opens a volume.
      *
-     * @param writable whether its windows may be replaced; then nobody else has it open so, and what a crash has torn at its end
-     *     is cut off
-     * @param base what lies below, of the same size; it is closed with the volume
-     * @throws CorruptChunkException when the file is damaged
-     * @throws IOException when another has it open
+     * @param writable whether windows may be replaced; this takes an exclusive lock and truncates entries that a
+     *     crash tore
+     * @param base the backing volume, of the same size, which is closed with this one
+     * @throws CorruptChunkException if the file is damaged
+     * @throws IOException if the volume is locked
      */
     static TinyVolume open(Path path, boolean writable, Volume base, ChunkReader chunks) throws IOException {
         NativeFile file = writable ? NativeFile.openWrite(path) : NativeFile.openRead(path);
         try {
             if (writable && !file.tryLock()) {
-                throw new IOException(path + " is in use: another machine runs on this disk");
+                throw new IOException(path + " is in use: another VM or command has this disk open");
             }
             NativeBuffer head = readHeader(file);
             TinyHeader header = TinyFormat.header(head.buffer(), path);
             if (base.sizeBytes() != header.sizeBytes()) {
                 throw new IllegalArgumentException(
-                        "the base has " + base.sizeBytes() + " bytes, the volume " + header.sizeBytes());
+                        "the base image has " + base.sizeBytes() + " bytes, but the volume has " + header.sizeBytes());
             }
             TinyVolume volume = new TinyVolume(file, header, base, chunks);
             volume.load(TinyFormat.durableEntries(head.buffer()), writable);
@@ -132,7 +133,7 @@ final class TinyVolume extends ReadOnlyVolume {
         }
     }
 
-    /** Gives how many entries are there: those that are durable for sure, and sound ones behind them. */
+    /** Visits the entries that are known to be durable and the valid ones after them. Returns their number. */
     private static int forEachEntry(NativeFile file, int durable, long sizeBytes, Consumer<TinyFormat.Entry> consumer)
             throws IOException {
         NativeBuffer batch = new NativeBuffer(BATCH * TinyFormat.ENTRY_BYTES);
@@ -156,8 +157,8 @@ final class TinyVolume extends ReadOnlyVolume {
 
     private static int ended(NativeFile file, int count, int durable) throws CorruptChunkException {
         if (count < durable) {
-            throw new CorruptChunkException(file.path() + " is damaged: entry " + count + " at " + position(count)
-                    + " of " + durable + " is not sound");
+            throw new CorruptChunkException(file.path() + " is damaged: entry " + count + " of " + durable
+                    + ", at offset " + position(count) + ", is invalid or missing");
         }
         return count;
     }
@@ -174,7 +175,7 @@ final class TinyVolume extends ReadOnlyVolume {
         return header;
     }
 
-    /** How many windows are its own. */
+    /** Returns the number of overridden windows. */
     synchronized int ownWindows() {
         return windows.size();
     }
@@ -248,7 +249,7 @@ final class TinyVolume extends ReadOnlyVolume {
                     new TinyFormat.Entry(w.id(), w.number() * WINDOW_BYTES, windowBytes(w.number())));
         }
         file.write(end(), bytes.address(), (long) replaced.size() * TinyFormat.ENTRY_BYTES);
-        // Those of before are durable: this sync makes that known.
+        // The earlier entries are already durable. Record that in the header with the same sync.
         writeHeader();
         file.sync();
         entries += replaced.size();

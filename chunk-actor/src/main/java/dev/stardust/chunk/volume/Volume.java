@@ -24,8 +24,9 @@ public interface Volume extends AutoCloseable {
     void zero(long offset, long length) throws IOException;
 
     /**
-     * How many bytes from {@code offset} are alike, at most {@code length}: negative when they are known to be zeros without
-     * looking at them, positive when they may hold data. There may be more of the same kind behind them.
+     * Returns the length of a run of data or zeros at {@code offset}, up to {@code length}. The result is negative if
+     * the bytes are known to be zeros without reading them, and positive if they may hold data. The next run may be of
+     * the same kind.
      *
      * @param length at least 1
      */

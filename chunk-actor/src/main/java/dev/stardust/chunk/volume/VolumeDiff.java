@@ -7,7 +7,10 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Where two volumes differ, in blocks of 4 KiB. Only what was written since they parted is read. */
+/**
+ * Finds the 4 KiB blocks in which two volumes differ. It reads only the blocks that changed since their common
+ * ancestor.
+ */
 public final class VolumeDiff {
     private static final int BLOCK_BYTES = DeltaVolume.BLOCK_BYTES;
     private static final int WINDOW_BLOCKS = 64;
@@ -21,7 +24,7 @@ public final class VolumeDiff {
     private long runFrom = -1;
     private long runTo;
 
-    /** Is told of a range that differs; ranges ascend and do not touch. */
+    /** Receives each differing range. Ranges ascend and are never adjacent. */
     @FunctionalInterface
     public interface Consumer {
         void range(long offset, long length);
@@ -34,7 +37,7 @@ public final class VolumeDiff {
         this.consumer = consumer;
     }
 
-    /** Compares two volumes that do not change meanwhile. Behind its end a smaller one counts as zeros. */
+    /** Compares two volumes, which must not change meanwhile. The smaller one is treated as zeros beyond its end. */
     public static void compare(LayeredVolume a, LayeredVolume b, Consumer consumer) throws IOException {
         long size = Math.max(a.sizeBytes(), b.sizeBytes());
         DirtyBlocks candidates = new DirtyBlocks(DeltaFormat.blocks(size));
@@ -57,7 +60,7 @@ public final class VolumeDiff {
         new VolumeDiff(ResizedVolume.of(a, size), ResizedVolume.of(b, size), candidates, consumer).run(size);
     }
 
-    /** Adds the blocks of the chunks of one image that the other has not at the same place. */
+    /** Adds the blocks of those chunks of {@code one} that {@code other} does not have at the same offset. */
     static void addDifferent(Manifest one, Manifest other, DirtyBlocks blocks) {
         for (int i = 0; one != null && i < one.count(); i++) {
             int k = other == null ? 0 : other.firstEndingAfter(one.offset(i));

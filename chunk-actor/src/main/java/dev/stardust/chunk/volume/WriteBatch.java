@@ -20,24 +20,25 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Writes to a disk, in their order: as a file that a worker makes, and as chunks. Little-endian.
+ * One batch of a disk's write log: a sequence of writes that can be replayed. A worker records the writes in a file,
+ * and this class stores that file as chunks. Each batch links to the previous one. Little-endian.
  *
  * <pre>
- *  a write                                   the chunk that names a batch
+ *  a write                                   the batch's index chunk
  *   0  offset in the disk                     0  magic "SDWRITES"
  *   8  length                                 8  version, 1
- *  16  magic "DATA", then so many bytes;     12  number of chunks n
- *      or "ZERO"                             16  id of the batch before, or zeros
+ *  16  magic "DATA", then the data;          12  number of chunks n
+ *      or "ZERO"                             16  id of the previous batch, or zeros
  *                                            48  n ids of the chunks that hold the writes
  * </pre>
  *
  * @param previous {@link ChunkId#ZERO} if there is none
  */
 public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
-    /** Of a write, before its data. */
+    /** The size of a write's header. */
     public static final int HEAD_BYTES = 20;
 
-    /** No batch is longer. */
+    /** The maximum size of a batch. */
     public static final int MOST_BYTES = 64 << 20;
 
     private static final long MAGIC = 0x5345544952574453L;
@@ -48,18 +49,18 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
     private static final int IDS_AT = 48;
     private static final int PIECE_BYTES = FastCdc.MAX_CHUNK_BYTES;
 
-    /** Puts what comes before a write's data, or all of one of zeros. */
+    /** Encodes a write's header. A write of zeros consists only of the header. */
     public static void putHead(ByteBuffer head, long offset, long length, boolean zeros) {
         head.putLong(0, offset).putLong(8, length).putInt(16, zeros ? ZERO : DATA);
     }
 
-    /** Makes chunks of a file of writes; gives the batch's id. Durable after the sink's next sync. */
+    /** Stores a file of writes as chunks and returns the batch's id. It is durable after the sink's next sync. */
     public static ChunkId store(InputStream writes, ChunkId previous, ChunkSink sink) throws IOException {
         List<ChunkId> ids = new ArrayList<>();
         ByteBuffer piece = ByteBuffer.allocateDirect(PIECE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         for (byte[] bytes = writes.readNBytes(PIECE_BYTES); bytes.length > 0; bytes = writes.readNBytes(PIECE_BYTES)) {
             if (ids.size() == MOST_BYTES / PIECE_BYTES) {
-                throw new IOException("a batch of writes has at most " + MOST_BYTES + " bytes");
+                throw new IOException("a write batch must not exceed " + MOST_BYTES + " bytes");
             }
             ids.add(put(piece.clear().put(bytes).flip(), sink));
         }
@@ -77,15 +78,16 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
         return id;
     }
 
-    /** Reads the chunk that names one. */
+    /** Reads a batch's index chunk. */
     public static WriteBatch read(ChunkId id, ChunkSource source) throws IOException {
         ByteBuffer bytes = ByteBuffer.wrap(source.fetch(id)).order(ByteOrder.LITTLE_ENDIAN);
         if (bytes.limit() < IDS_AT || bytes.getLong(0) != MAGIC) {
-            throw new CorruptChunkException("chunk " + id + " is no batch of writes");
+            throw new CorruptChunkException("chunk " + id + " is not a write batch");
         }
-        UnsupportedVersionException.check("the batch " + id, bytes.getInt(8), VERSION);
+        UnsupportedVersionException.check("write batch " + id, bytes.getInt(8), VERSION);
         if (bytes.limit() != IDS_AT + (long) bytes.getInt(12) * ChunkId.BYTES) {
-            throw new CorruptChunkException("the batch " + id + " contradicts itself");
+            throw new CorruptChunkException(
+                    "write batch " + id + " is corrupt: its length does not match its chunk count");
         }
         List<ChunkId> ids = new ArrayList<>();
         for (int at = IDS_AT; at < bytes.limit(); at += ChunkId.BYTES) {
@@ -94,7 +96,7 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
         return new WriteBatch(ChunkId.get(bytes, PREVIOUS_AT), ids);
     }
 
-    /** The batches after {@code since} up to {@code head} by their ids, the oldest first. */
+    /** Returns the batches after {@code since} up to {@code head} with their ids, oldest first. */
     public static List<Map.Entry<ChunkId, WriteBatch>> chain(ChunkId since, ChunkId head, ChunkSource source)
             throws IOException {
         Deque<Map.Entry<ChunkId, WriteBatch>> all = new ArrayDeque<>();
@@ -106,7 +108,7 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
         return List.copyOf(all);
     }
 
-    /** Makes its writes. */
+    /** Applies the batch's writes to a disk. */
     public void replay(ChunkSource source, Volume disk) throws IOException {
         ByteArrayOutputStream all = new ByteArrayOutputStream();
         for (ChunkId id : chunks) {
@@ -116,7 +118,7 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
         NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
         while (writes.hasRemaining()) {
             if (writes.remaining() < HEAD_BYTES) {
-                throw new CorruptChunkException("a batch ends amid a write");
+                throw new CorruptChunkException("a write batch is corrupt: it ends inside a write's header");
             }
             long offset = writes.getLong();
             long length = writes.getLong();
@@ -125,8 +127,8 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
                     || length < 0
                     || length > disk.sizeBytes() - offset
                     || (kind != ZERO && (kind != DATA || length > writes.remaining()))) {
-                throw new CorruptChunkException(
-                        "a batch has a write of " + length + " bytes at " + offset + " that cannot be");
+                throw new CorruptChunkException("a write batch is corrupt: it has an invalid write of " + length
+                        + " bytes at offset " + offset);
             }
             if (kind == ZERO) {
                 disk.zero(offset, length);

@@ -18,7 +18,7 @@ class ArrivalOrderTest {
     }
 
     @Test
-    void whatReadersWaitForIsTakenOnceAndWhatIsHereNever() {
+    void handsOutAwaitedExtentsOnceAndSkipsPresentOnes() {
         ArrivalOrder order = lacking(1, 2, 3, 9);
         order.await(new int[] {9, 2, 5, -1, 1_000_000}, 0);
         assertArrayEquals(new int[] {2, 9}, order.takeAwaited(64));
@@ -31,7 +31,7 @@ class ArrivalOrderTest {
     }
 
     @Test
-    void whatEarlierStartsReadFirstComesBeforeTheRestWhichHasItsTime() {
+    void prefetchListComesFirstAndTheRestWaitsForAQuietPeriod() {
         ArrivalOrder order = lacking(0, 1, 2, 3, 4, 5);
         assertArrayEquals(new int[0], order.takeAhead(2, 6 * QUIET_NS - 1));
         order.expect(new int[] {5, -3, 7, 3, 5, 1});
@@ -46,7 +46,7 @@ class ArrivalOrderTest {
     }
 
     @Test
-    void whateverHappensEachExtentIsUnderWayOnceAndAllComeInTheEnd() {
+    void eachExtentIsInFlightOnceAndAllAreEventuallyFetched() {
         for (int seed = 0; seed < 50; seed++) {
             Random random = new Random(seed);
             BitSet lacking = new BitSet();

@@ -109,7 +109,7 @@ class MemoryArrivalTest {
     }
 
     @Test
-    void whatIsExpectedOrWantedComesOutOfTurnAndWhatIsAwayIsWaitedFor() throws Exception {
+    void prefetchedAndRequestedPiecesComeFirstAndMissingOnesAreRetried() throws Exception {
         away.add(manifest.id(1));
         try (MemoryArrival arrival = arrival()) {
             CompletableFuture<Void> first = arrival.whole();
@@ -139,7 +139,7 @@ class MemoryArrivalTest {
     }
 
     @Test
-    void anotherNodeProcessBringsTheRestAlone() throws Exception {
+    void aRestartedNodeFetchesOnlyTheRemainingPieces() throws Exception {
         away.add(manifest.id(90));
         try (MemoryArrival arrival = arrival()) {
             arrival.start();
@@ -155,7 +155,7 @@ class MemoryArrivalTest {
     }
 
     @Test
-    void marksKeepTheirLayoutAndAnotherHeadIsRefused() throws Exception {
+    void markerFileKeepsItsLayoutAndRejectsAWrongHeader() throws Exception {
         byte[] marks = Files.readAllBytes(ArrivingFile.here(file));
         assertEquals(
                 "53444152524956450100000010000000" + "0101000100",

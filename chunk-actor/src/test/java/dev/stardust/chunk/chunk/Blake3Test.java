@@ -22,7 +22,7 @@ class Blake3Test {
         "4096, 015094013f57a5277b59d8475c0501042c0b642e531b0a1c8f58d2163229e969",
         "102400, bc3e3d41a1146b069abffad3c0d44860cf664390afce4d9661f7902e7943e085"
     })
-    void theReferenceVectorsComeOut(int length, String hash) {
+    void matchesTheReferenceVectors(int length, String hash) {
         byte[] input = new byte[length];
         for (int i = 0; i < length; i++) {
             input[i] = (byte) (i % 251);
@@ -36,7 +36,7 @@ class Blake3Test {
     }
 
     @Test
-    void positionAndLimitBoundWhatIsHashedAndStay() {
+    void hashesOnlyTheRemainingBytesAndKeepsThePosition() {
         byte[] bytes = new byte[100];
         new Random(1).nextBytes(bytes);
         ByteBuffer direct =
@@ -49,7 +49,7 @@ class Blake3Test {
     }
 
     @Property(tries = 20, seed = "1")
-    void manyPagesAtOnceHashAsOneByOne(@ForAll long seed, @ForAll @IntRange(min = 1, max = 600) int pages) {
+    void batchedPageHashesMatchSingleHashes(@ForAll long seed, @ForAll @IntRange(min = 1, max = 600) int pages) {
         byte[] bytes = new byte[pages * Blake3.PAGE_BYTES];
         new Random(seed).nextBytes(bytes);
         NativeBuffer memory = new NativeBuffer(bytes.length);
@@ -63,7 +63,7 @@ class Blake3Test {
     }
 
     @Test
-    void blocksHashedSideBySideHaveTheirOwnHashes() {
+    void batchedBlockHashesMatchSingleHashes() {
         int blocks = 300;
         NativeBuffer data = new NativeBuffer(blocks * Blake3.BLOCK_BYTES);
         new Random(2).ints(data.capacity() / Integer.BYTES).forEach(data.buffer()::putInt);

@@ -35,7 +35,7 @@ class ChunkCodecTest {
     }
 
     @Property(tries = 100, seed = "1")
-    void whatIsEncodedIsDecoded(
+    void encodingRoundTrips(
             @ForAll long seed,
             @ForAll @IntRange(min = 1, max = 65536) int length,
             @ForAll @IntRange(max = 65536) int randomBytes)
@@ -53,7 +53,7 @@ class ChunkCodecTest {
     }
 
     @Test
-    void aHigherLevelTakesLessAndBothAreDecoded() throws Exception {
+    void aHigherLevelCompressesBetterAndBothRoundTrip() throws Exception {
         StringBuilder text = new StringBuilder();
         Random random = new Random(4);
         while (text.length() < 65536) {
@@ -80,7 +80,7 @@ class ChunkCodecTest {
         }
     }
 
-    /** A zstd frame has bits that mean nothing, such as the unused one of its descriptor: these may flip. */
+    /** A zstd frame has bits without meaning, such as the unused bit of its descriptor. Flipping those is harmless. */
     @Property(tries = 200, seed = "1")
     void aFlippedBitNeverChangesTheData(@ForAll long seed, @ForAll boolean compressible) {
         byte[] raw = data(seed, 5000, compressible ? 1000 : 5000);
@@ -106,7 +106,7 @@ class ChunkCodecTest {
     }
 
     @Test
-    void aFrameThatUnpacksToMoreThanItSaysIsRefused() {
+    void rejectsAFrameThatExceedsItsDeclaredLength() {
         StoredChunk bomb = detached(new byte[65536]);
         StoredChunk lie = new StoredChunk(bomb.id(), 100, true, bomb.bytes());
         assertThrows(CorruptChunkException.class, () -> ChunkCodec.decode(lie));

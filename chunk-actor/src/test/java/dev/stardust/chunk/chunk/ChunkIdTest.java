@@ -46,7 +46,7 @@ class ChunkIdTest {
     }
 
     @Property(seed = "1")
-    void orderIsThatOfTheBytes(@ForAll @Size(32) byte[] a, @ForAll @Size(32) byte[] b) {
+    void idsSortLikeUnsignedBytes(@ForAll @Size(32) byte[] a, @ForAll @Size(32) byte[] b) {
         int expected = Integer.signum(Arrays.compareUnsigned(a, b));
         assertEquals(expected, Integer.signum(ChunkId.of(a).compareTo(ChunkId.of(b))));
         assertArrayEquals(a, ChunkId.of(a).toBytes());

@@ -33,7 +33,9 @@ class FastCdcTest {
         return lengths;
     }
 
-    /** Pins the gear table, the masks and the sizes: data stored by older releases must go on deduplicating. */
+    /**
+     * Pins the gear table, the masks and the sizes: new data must still deduplicate against data from older releases.
+     */
     @Test
     void theCutsOfKnownDataNeverChange() {
         assertEquals(GOLDEN, cuts(FastCdc.DISK, random(42, 512 << 10)).toString());
@@ -55,7 +57,7 @@ class FastCdcTest {
         NativeBuffer.copy(data, 0, memory.address(), length);
         List<Integer> windowed = new ArrayList<>();
         for (int at = 0; at < length; ) {
-            // Just what the contract asks for: the longest chunk and some, or the rest.
+            // Provide only what the contract requires: at least the maximum chunk size, or the rest of the data.
             int n = cdc.cut(memory.address() + at, Math.min(length - at, cdc.maxBytes() + extra));
             windowed.add(n);
             at += n;
@@ -68,7 +70,7 @@ class FastCdcTest {
         }
     }
 
-    /** FastCDC as its paper has it: byte by byte, with masks. */
+    /** The reference FastCDC from the paper: byte by byte, with masks. */
     private static List<Integer> plainCuts(int min, int average, int max, byte[] data) {
         int bits = Integer.numberOfTrailingZeros(average);
         List<Integer> lengths = new ArrayList<>();
@@ -88,7 +90,7 @@ class FastCdcTest {
         return lengths;
     }
 
-    /** The output of SplitMix64 of that number. */
+    /** Returns the n-th output of SplitMix64. */
     private static long gear(int number) {
         long z = 0x5374617264757374L + (number + 1) * 0x9E3779B97F4A7C15L;
         z = (z ^ (z >>> 30)) * 0xBF58476D1CE4E5B9L;
@@ -97,7 +99,7 @@ class FastCdcTest {
     }
 
     @Property(tries = 100, seed = "1")
-    void cutsAreThoseOfThePaper(
+    void boundariesMatchTheReferenceAlgorithm(
             @ForAll long seed,
             @ForAll @IntRange(max = 200_000) int length,
             @ForAll @IntRange(min = 6, max = 15) int averageBits,
@@ -133,7 +135,7 @@ class FastCdcTest {
     }
 
     @Test
-    void theAverageIsNearWhatWasAskedFor() {
+    void averageChunkSizeIsNearTheConfiguredOne() {
         int chunks = cuts(FastCdc.DISK, random(5, 16 << 20)).size();
         int average = (16 << 20) / chunks;
         assertTrue(average > 24 << 10 && average < 42 << 10, "average " + average);

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class HostPackagesTest {
     @Test
-    void aHostIsToldItsOwnCommand(@TempDir Path programs) throws IOException {
-        assertEquals("Debian has it in the package tar", HostPackages.install("tar", programs));
+    void suggestsTheHostsPackageManager(@TempDir Path programs) throws IOException {
+        assertEquals("on Debian, the package is tar", HostPackages.install("tar", programs));
         Files.createFile(programs.resolve("dnf"));
         assertEquals("dnf install qemu-img", HostPackages.install("qemu-utils", programs));
         assertEquals("dnf install tar", HostPackages.install("tar", programs));

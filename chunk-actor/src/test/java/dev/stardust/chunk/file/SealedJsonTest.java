@@ -35,7 +35,7 @@ final class SealedJsonTest {
     }
 
     @Test
-    void whatWasWrittenIsRead() throws IOException {
+    void roundTripsAValue() throws IOException {
         assertEquals(SAMPLE, SealedJson.read(file, "stardust-test", 1, Sample.class));
     }
 
@@ -68,10 +68,10 @@ final class SealedJsonTest {
     }
 
     @Test
-    void aNewerVersionIsRefusedByName() throws IOException {
+    void rejectsANewerVersionAndNamesIt() throws IOException {
         SealedJson.write(file, "stardust-test", 2, SAMPLE);
         String message = refused("newer").getMessage();
-        assertTrue(message.contains("has version 2, this program knows up to 1"), message);
+        assertTrue(message.contains("has version 2, but this release supports only up to 1"), message);
     }
 
     @Test

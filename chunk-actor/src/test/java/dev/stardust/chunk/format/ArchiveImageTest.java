@@ -82,7 +82,7 @@ class ArchiveImageTest {
     }
 
     @Test
-    void aTarBecomesAFileSystemWithAllThatTarsHold() throws Exception {
+    void convertsATarWithAllFileTypesAndMetadata() throws Exception {
         make(write("root.tar", tree().bytes()));
         assertEquals(List.of("etc", "fifo", "link", LONG_NAME, "made", "null"), names("/"));
         assertEquals("hello\n", look("cat /etc/again"));
@@ -118,9 +118,9 @@ class ArchiveImageTest {
         assertFalse(ArchiveImage.is(write("empty", new byte[0])));
     }
 
-    /** In a tar's own header, which holds any bytes, and in a pax header, where no bytes but UTF-8 belong. */
+    /** Covers plain tar headers, which allow any bytes, and pax headers, which should contain only UTF-8. */
     @Test
-    void namesThatAreNoUtf8StayApart() throws Exception {
+    void nonUtf8NamesStayDistinct() throws Exception {
         String longer = "l".repeat(120);
         byte[] tar = new TestTar()
                 .file("a-1", "one")
@@ -226,7 +226,7 @@ class ArchiveImageTest {
     }
 
     @Test
-    void damagedImagesOfContainersAreRefused() throws Exception {
+    void rejectsDamagedContainerImages() throws Exception {
         Path layout = dir.resolve("layout");
         TestOci.layout(layout, layers());
         List<Path> blobs;
@@ -253,14 +253,17 @@ class ArchiveImageTest {
     }
 
     @Test
-    void archivesThatLeadOutAreRefused() throws Exception {
+    void rejectsPathsOutsideTheArchive() throws Exception {
         for (TestTar bad : List.of(
                 new TestTar().file("../up", "x"),
                 new TestTar().file("a/../../up", "x"),
                 new TestTar().hardLink("a", "../../etc/passwd"),
                 new TestTar().hardLink("a", "/etc/passwd"))) {
             String refusal = refusal(write("bad.tar", bad.bytes()));
-            assertTrue(refusal.contains("leads out") || refusal.contains("no file before it"), refusal);
+            assertTrue(
+                    refusal.contains("points outside the archive")
+                            || refusal.contains("not an earlier file in the archive"),
+                    refusal);
         }
         byte[] whole = tree().bytes();
         for (int length : new int[] {2 * 512 + 100, 2 * 512, 5 * 512 + 3, whole.length / 1024 * 512}) {
@@ -270,14 +273,14 @@ class ArchiveImageTest {
     }
 
     @Test
-    void whatUnpacksToTooMuchIsRefused() throws Exception {
+    void rejectsAnArchiveThatUnpacksBeyondTheLimit() throws Exception {
         byte[] tar = new TestTar().file("big", 0644, 0, 0, new byte[100_000]).bytes();
         try (Spool spool = new Spool(dir, 50_000)) {
             TarLayer layer = new TarLayer(new MergedTree(), spool);
             String refusal = assertThrows(
                             BadArchiveException.class, () -> layer.apply("bomb", new ByteArrayInputStream(tar)))
                     .getMessage();
-            assertTrue(refusal.contains("unpacks to more than 50000 bytes"), refusal);
+            assertTrue(refusal.contains("unpacks to more than the limit of 50000 bytes"), refusal);
         }
     }
 

@@ -29,7 +29,7 @@ class BuildStepTest {
     }
 
     @Test
-    void theConfigurationOfAContainersImageTellsThem() throws IOException {
+    void readsTheBuildHistoryFromTheConfiguration() throws IOException {
         JsonNode config = JSON.readTree("{\"config\": {\"Cmd\": [\"/app\"]}, \"history\": ["
                 + "{\"created\": \"2024-01-01T00:00:00Z\", \"created_by\": \"COPY app /\", \"comment\": \"\"},"
                 + "{\"created_by\": \"CMD [\\\"/app\\\"]\", \"comment\": \"buildkit\", \"empty_layer\": true}]}");
@@ -42,7 +42,7 @@ class BuildStepTest {
     }
 
     @Test
-    void ofALongHistoryTheBeginningIsKept() throws IOException {
+    void truncatesALongHistory() throws IOException {
         ArrayNode history = JSON.createArrayNode();
         for (int i = 0; i < 500; i++) {
             history.addObject().put("created_by", "RUN " + i + "x".repeat(5000));

@@ -48,7 +48,7 @@ class ContainerConfigTest {
     }
 
     @Test
-    void whatAContainerIsToRunIsRead() throws IOException {
+    void parsesTheRunConfiguration() throws IOException {
         assertEquals(READ, read(WHOLE));
         ContainerConfig nothing = new ContainerConfig(List.of(), 0, Map.of(), null, null, null);
         assertEquals(nothing, read("{}"));
@@ -71,20 +71,20 @@ class ContainerConfigTest {
                 "{\"WorkingDir\": {}}",
                 "{\"User\": \"root; reboot\"}"
             })
-    void whatCannotBeIsRefusedByName(String json) {
+    void rejectsAnInvalidFieldAndNamesIt(String json) {
         String text = assertThrows(BadArchiveException.class, () -> read(json)).getMessage();
-        assertTrue(text.startsWith("image has a configuration whose "), text);
+        assertTrue(text.startsWith("image has an invalid "), text);
         assertTrue(text.contains(json.split("\"")[1]), text);
     }
 
     @Test
-    void tooMuchIsRefused() {
+    void rejectsAnOversizedConfiguration() {
         String word = "\"" + "x".repeat(4000) + "\"";
         String words = "[" + String.join(",", java.util.Collections.nCopies(13, word)) + "]";
         assertTrue(assertThrows(BadArchiveException.class, () -> read("{\"Cmd\": " + words + "}"))
                 .getMessage()
-                .contains("more than 49152 bytes"));
-        // Most characters that have no shape are six as JSON.
+                .contains("exceeds the limit of 49152 bytes"));
+        // Most control characters take six bytes in JSON.
         String bells = "\"" + "\\u0007".repeat(4000) + "\"";
         assertThrows(BadArchiveException.class, () -> read("{\"Cmd\": [" + bells + "," + bells + "," + bells + "]}"));
         String many = "[" + String.join(",", java.util.Collections.nCopies(257, "\"a\"")) + "]";
@@ -92,7 +92,7 @@ class ContainerConfigTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void anyJsonIsRefusedOrTaken(@ForAll("nodes") JsonNode entrypoint, @ForAll("nodes") JsonNode other) {
+    void arbitraryJsonIsAcceptedOrRejectedCleanly(@ForAll("nodes") JsonNode entrypoint, @ForAll("nodes") JsonNode other) {
         JsonNode config = JsonNodeFactory.instance
                 .objectNode()
                 .<com.fasterxml.jackson.databind.node.ObjectNode>set("Entrypoint", entrypoint)
@@ -104,7 +104,7 @@ class ContainerConfigTest {
             assertTrue(read.command().stream().noneMatch(w -> w.contains("\0")));
             assertTrue(read.folder() == null || read.folder().startsWith("/"));
         } catch (BadArchiveException e) {
-            assertTrue(e.getMessage().startsWith("image has a configuration whose "), e.getMessage());
+            assertTrue(e.getMessage().startsWith("image has an invalid "), e.getMessage());
         }
     }
 
@@ -126,7 +126,7 @@ class ContainerConfigTest {
 
     /** The disk's files are of no interest here; the configuration comes out of both kinds of image. */
     @Test
-    void layoutsAndDockerArchivesBringTheirConfiguration() throws IOException {
+    void readsTheConfigurationOfLayoutsAndDockerArchives() throws IOException {
         byte[] layer = new TestTar().file("a", 0644, 0, 0, new byte[1]).bytes();
         Path between = Files.createDirectory(dir.resolve("between"));
         Path layout = Files.createDirectory(dir.resolve("layout"));

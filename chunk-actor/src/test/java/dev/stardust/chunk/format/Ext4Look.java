@@ -7,11 +7,11 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 
-/** What the programs of others say of a file system in a file. */
+/** Inspects a file system image with external tools. */
 final class Ext4Look {
     private Ext4Look() {}
 
-    /** The standard output of a program that must end well. */
+    /** Returns the standard output of a program that must succeed. */
     static String output(String... command) throws Exception {
         Process process = new ProcessBuilder(command)
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
@@ -21,7 +21,7 @@ final class Ext4Look {
         return text;
     }
 
-    /** What debugfs answers to a request. */
+    /** Returns the response of debugfs to a request. */
     static String look(Path image, String request) throws Exception {
         return output("debugfs", "-R", request, image.toString());
     }

@@ -21,7 +21,7 @@ class Ext4Test {
     Path dir;
 
     @Test
-    void aFolderBecomesAFileSystemThatHoldsIt() throws Exception {
+    void createsAFileSystemFromADirectory() throws Exception {
         Path tree = Files.createDirectories(dir.resolve("tree"));
         Files.createDirectories(tree.resolve("etc/deep"));
         Files.writeString(tree.resolve("etc/hello"), "hello\n");

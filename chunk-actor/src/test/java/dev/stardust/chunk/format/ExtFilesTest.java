@@ -36,7 +36,7 @@ class ExtFilesTest {
         return image;
     }
 
-    /** All that a tar holds, a line a name. */
+    /** Returns a tar's contents and metadata, one line per entry. */
     private List<String> lines(byte[] tar) throws IOException {
         List<String> lines = new ArrayList<>();
         try (Spool spool = new Spool(dir, 1 << 20)) {
@@ -69,7 +69,7 @@ class ExtFilesTest {
     }
 
     @Test
-    void whatBecameAFileSystemBecomesTheSameTarAgain() throws IOException {
+    void aTarRoundTripsThroughAFileSystem() throws IOException {
         byte[] tar = new TestTar()
                 .directory("./", 0755)
                 .directory("etc", 0711)
@@ -89,10 +89,10 @@ class ExtFilesTest {
     }
 
     @Test
-    void whatHasNoSuchFileSystemIsRefused() throws IOException {
+    void rejectsAnImageWithoutAnExtFileSystem() throws IOException {
         Path zeros = Files.write(dir.resolve("zeros"), new byte[1 << 20]);
         assertTrue(assertThrows(BadArchiveException.class, () -> tarOf(zeros))
                 .getMessage()
-                .contains("no ext2, 3 or 4"));
+                .contains("does not contain an ext2, ext3 or ext4 file system"));
     }
 }

@@ -23,8 +23,8 @@ class ImageChoiceTest {
     /**
      * Adds an image.
      *
-     * @param platform what the index says of it, or null
-     * @param config what it says itself, or null
+     * @param platform its platform in the index, or null
+     * @param config its platform in its own configuration, or null
      */
     private ObjectNode image(String name, String platform, String config) throws IOException {
         ObjectNode entry = entries.addObject().put("digest", name);
@@ -53,7 +53,7 @@ class ImageChoiceTest {
     }
 
     @Test
-    void theFirstOfSeveralIsTakenAndWhatIsSaidAboutImagesIsPassedOver() throws IOException {
+    void selectsTheFirstMatchAndSkipsAttestations() throws IOException {
         image("proof", "{\"os\":\"unknown\",\"architecture\":\"unknown\"}", null);
         image("signed", of("amd64", ""), of("amd64", ""))
                 .putObject("annotations")
@@ -66,7 +66,7 @@ class ImageChoiceTest {
     }
 
     @Test
-    void whatAnImageSaysItselfIsBelieved() throws IOException {
+    void theImagesOwnPlatformOverridesTheIndex() throws IOException {
         image("liar", of("amd64", ""), of("arm64", ""));
         image("silent", null, of("arm64", ""));
         assertTrue(refusal().contains("no image for linux/amd64; it has linux/arm64"), refusal());
@@ -77,13 +77,13 @@ class ImageChoiceTest {
     }
 
     @Test
-    void whatNobodySaysAnythingOfIsTaken() throws IOException {
+    void acceptsAnImageWithoutAPlatform() throws IOException {
         image("plain", null, null);
         assertEquals("plain", chosen());
     }
 
     @Test
-    void indexesLeadToIndexesButNotForEver() throws IOException {
+    void followsNestedIndexesUpToALimit() throws IOException {
         ObjectNode inner = JSON.createObjectNode();
         inner.putArray("manifests").addObject().put("digest", "deep");
         image("other", of("arm64", ""), of("arm64", ""));
@@ -93,6 +93,6 @@ class ImageChoiceTest {
         blobs.put("deep", JSON.readTree("{\"name\":\"deep\",\"config\":" + of("amd64", "") + "}"));
         assertEquals("deep", chosen());
         blobs.put("deep", inner);
-        assertTrue(refusal().contains("indexes in indexes"), refusal());
+        assertTrue(refusal().contains("indexes nested more than 4 levels deep"), refusal());
     }
 }

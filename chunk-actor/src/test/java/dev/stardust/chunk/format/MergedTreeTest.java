@@ -45,7 +45,7 @@ class MergedTreeTest {
     }
 
     @Test
-    void layersLieOverEachOther() throws BadArchiveException {
+    void upperLayersOverrideLowerOnes() throws BadArchiveException {
         tree.nextLayer();
         file("etc/a");
         file("./etc/b");
@@ -59,7 +59,7 @@ class MergedTreeTest {
     }
 
     @Test
-    void whiteoutsRemoveWhatLowerLayersHave() throws BadArchiveException {
+    void whiteoutsRemoveFilesOfLowerLayers() throws BadArchiveException {
         tree.nextLayer();
         file("etc/a");
         file("etc/deep/b");
@@ -74,7 +74,7 @@ class MergedTreeTest {
     }
 
     @Test
-    void whiteoutsLeaveWhatTheirOwnLayerHas() throws BadArchiveException {
+    void whiteoutsKeepFilesOfTheirOwnLayer() throws BadArchiveException {
         tree.nextLayer();
         file("d/old");
         tree.nextLayer();
@@ -85,7 +85,7 @@ class MergedTreeTest {
     }
 
     @Test
-    void aDirectoryKeepsWhatIsInItAndAFileInItsPlaceDoesNot() throws BadArchiveException {
+    void directoriesMergeButAFileReplacesADirectory() throws BadArchiveException {
         tree.nextLayer();
         directory("d", 0755);
         file("d/a");
@@ -100,7 +100,7 @@ class MergedTreeTest {
     }
 
     @Test
-    void pathsOverLinksStayInTheTree() throws BadArchiveException {
+    void symbolicLinksResolveInsideTheTree() throws BadArchiveException {
         tree.nextLayer();
         symlink("abs", "/etc");
         symlink("up", "../../../..");
@@ -113,7 +113,7 @@ class MergedTreeTest {
     }
 
     @Test
-    void pathsThatLeadOutAndEndlessLinksAreRefused() throws BadArchiveException {
+    void rejectsEscapingPathsAndLinkLoops() throws BadArchiveException {
         tree.nextLayer();
         symlink("loop", "loop");
         assertThrows(BadArchiveException.class, () -> file("loop/x"));

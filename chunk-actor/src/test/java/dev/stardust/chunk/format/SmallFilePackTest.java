@@ -49,7 +49,7 @@ class SmallFilePackTest {
     }
 
     @Property(tries = 100, seed = "1")
-    void filesComeBackByTheirNumber(@ForAll long seed) throws CorruptChunkException {
+    void readsFilesByIndex(@ForAll long seed) throws CorruptChunkException {
         Random random = new Random(seed);
         SmallFilePack.Builder builder = new SmallFilePack.Builder();
         List<byte[]> files = new ArrayList<>();

@@ -64,12 +64,12 @@ final class TestOci {
         return Map.of("digest", "sha256:" + sha256(bytes), "size", bytes.length);
     }
 
-    /** What {@code docker save} wrote before it wrote layouts. */
+    /** Returns an archive in the legacy format of {@code docker save}. */
     static byte[] dockerArchive(byte[]... layers) throws IOException {
         return dockerArchiveWith(JSON.createObjectNode(), layers);
     }
 
-    /** The same with what a container of it is to run. */
+    /** Returns a legacy docker archive with a run configuration. */
     static byte[] dockerArchiveWith(JsonNode run, byte[]... layers) throws IOException {
         TestTar tar = new TestTar();
         List<String> names = new ArrayList<>();

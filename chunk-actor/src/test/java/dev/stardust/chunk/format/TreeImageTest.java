@@ -71,7 +71,7 @@ class TreeImageTest {
         return bytes;
     }
 
-    /** All that a tar holds, a line a name. */
+    /** Returns a tar's contents and metadata, one line per entry. */
     private List<String> lines(byte[] tar) throws IOException {
         List<String> lines = new ArrayList<>();
         try (Spool spool = new Spool(dir, 1 << 30)) {
@@ -116,7 +116,7 @@ class TreeImageTest {
     }
 
     @Test
-    void aTreeComesBackAsATar() throws IOException {
+    void aTreeRoundTripsAsATar() throws IOException {
         byte[] tar = sample().bytes();
         TreeImage tree = read(store(Files.write(dir.resolve("a.tar"), tar)));
         ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -131,7 +131,7 @@ class TreeImageTest {
     }
 
     @Test
-    void whatTarUnpacksOfItIsTheFolderThatWasStored() throws Exception {
+    void theExportedTarUnpacksToTheStoredDirectory() throws Exception {
         Path folder = Files.createDirectories(dir.resolve("folder/deep"));
         Files.writeString(folder.resolve("a"), "a");
         Files.createLink(folder.resolve("b"), folder.resolve("a"));
@@ -166,7 +166,7 @@ class TreeImageTest {
     }
 
     @Test
-    void smallFilesArePackedFoundByTheirHashAndStoredOnceThoughOneIsMissing() throws IOException {
+    void smallFilesArePackedFoundByHashAndDeduplicatedAfterARemoval() throws IOException {
         ImportResult all =
                 store(Files.write(dir.resolve("all.tar"), manySmall(3_000, -1).bytes()));
         assertTrue(all.chunks() < 60, all.chunks() + " chunks for 3,000 files");
@@ -217,7 +217,7 @@ class TreeImageTest {
     }
 
     @Test
-    void trailersOfOtherVersionsAndPlacesAreRefused() throws IOException {
+    void rejectsTrailersWithAWrongVersionOrOffset() throws IOException {
         ByteBuffer trailer = ByteBuffer.allocate(64).order(ByteOrder.LITTLE_ENDIAN);
         new TreeWriter.Trailer(4096, 100, 2).putTo(trailer);
         assertEquals(new TreeWriter.Trailer(4096, 100, 2), TreeWriter.Trailer.of(trailer, 4096 + 100 + 64));
@@ -238,7 +238,7 @@ class TreeImageTest {
     }
 
     @Test
-    void namesThatLeadToEachOtherAreRefused() throws IOException {
+    void rejectsHardLinkCycles() throws IOException {
         byte[] listing =
                 "{\"path\":\"a\",\"kind\":\"h\",\"target\":\"b\"}\n{\"path\":\"b\",\"kind\":\"h\",\"target\":\"a\"}\n"
                         .getBytes(StandardCharsets.UTF_8);
@@ -253,11 +253,11 @@ class TreeImageTest {
         TreeImage tree = TreeImage.open(forged.manifest(), store).orElseThrow();
         assertTrue(assertThrows(BadArchiveException.class, () -> tree.find("a"))
                 .getMessage()
-                .contains("/a is one more name of /b"));
+                .contains("/a is a hard link to /b"));
     }
 
     @Test
-    void whatIsNoTreeIsToldFromOne() throws IOException {
+    void distinguishesDisksFromFileTrees() throws IOException {
         assertThrows(BadArchiveException.class, () -> store(Files.write(dir.resolve("raw"), random(1, 4096))));
         ImportResult disk = new ImageImporter(store)
                 .importImage(Files.write(dir.resolve("disk"), random(1, 4096)), (done, total) -> {});

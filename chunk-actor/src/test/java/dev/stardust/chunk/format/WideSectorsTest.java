@@ -45,7 +45,7 @@ class WideSectorsTest {
     }
 
     @Test
-    void guestsFindThePartitionsWhereTheyAre() throws IOException {
+    void partitionsKeepTheirByteOffsets() throws IOException {
         byte[] before = Files.readAllBytes(disk);
         try (DiskFile given = DiskFile.open(disk, dir.resolve("tmp"));
                 DiskFile found = given.forGuests(dir.resolve("tmp"))) {
@@ -72,7 +72,7 @@ class WideSectorsTest {
         try (DiskFile given = DiskFile.open(disk, dir.resolve("tmp"))) {
             String refused = assertThrows(IOException.class, () -> given.forGuests(dir.resolve("tmp")))
                     .getMessage();
-            assertTrue(refused.startsWith(disk + " is laid out for sectors of 4096"), refused);
+            assertTrue(refused.startsWith("cannot convert " + disk + " from sectors of 4096"), refused);
         }
     }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Decides only; no test here opens a connection. */
+/** Tests only proxy selection; no test here opens a connection. */
 class ProxiesTest {
     private static final URI TLS = URI.create("https://a.invalid/");
     private static final URI PLAIN = URI.create("http://a.invalid/");

@@ -56,7 +56,7 @@ class ImageImporterTest {
         return bytes;
     }
 
-    /** Leaves out every second zero block of 4 KiB, so that the file is sparse in a way of its own. */
+    /** Leaves every second zero block of 4 KiB as a hole, so that the file is irregularly sparse. */
     private static void writeSparse(Path file, byte[] image) throws IOException {
         try (FileChannel c = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             for (int at = 0, zeros = 0; at < image.length; at += 4096) {
@@ -155,7 +155,7 @@ class ImageImporterTest {
     }
 
     @Test
-    void theSinksErrorEndsTheImportWithItsText() throws IOException {
+    void aSinkErrorFailsTheImportWithItsMessage() throws IOException {
         Path file = dir.resolve("image");
         Files.write(file, image(3, 40_000));
         MemoryChunks chunks = new MemoryChunks();
@@ -166,7 +166,7 @@ class ImageImporterTest {
     }
 
     @Test
-    void whatIsNoDiskImageIsRefusedWithAReason() throws IOException {
+    void rejectsAnInvalidDiskImageWithAReason() throws IOException {
         ImageImporter importer = new ImageImporter(new MemoryChunks());
         Path odd = Files.write(dir.resolve("odd"), new byte[513]);
         Path empty = Files.write(dir.resolve("empty"), new byte[0]);
@@ -182,7 +182,7 @@ class ImageImporterTest {
     }
 
     @Test
-    void memoryComesBackFromItsPageRunsAsASparseFile() throws IOException {
+    void memoryRoundTripsThroughPageRuns() throws IOException {
         byte[] image = image(11, 8 * 1000);
         NativeBuffer memory = new NativeBuffer(image.length);
         NativeBuffer.copy(image, 0, memory.address(), image.length);

@@ -44,7 +44,7 @@ class ManifestStoreTest {
     }
 
     @Property(tries = 40, seed = "1")
-    void whatIsWrittenIsRead(@ForAll long seed, @ForAll @IntRange(max = 10_000) int extents) throws IOException {
+    void roundTripsAManifest(@ForAll long seed, @ForAll @IntRange(max = 10_000) int extents) throws IOException {
         Manifest m = random(seed, extents);
         ChunkId root = ManifestStore.write(m, chunks);
         assertEquals(m, ManifestStore.read(root, chunks));
@@ -86,7 +86,7 @@ class ManifestStoreTest {
             + "00100000000000000000000000000009000000000000000a000000000000000b000000000000000c"
             + "00f00700000000000000000000000000000000000000000000000000000000000000000000000000";
 
-    /** Makes a piece with a right checksum from what a liar wants to say. */
+    /** Creates a piece with arbitrary fields and a valid checksum. */
     private ChunkId piece(int version, int level, long covered, Object... lengthsAndIds) {
         int n = lengthsAndIds.length / 2;
         ByteBuffer b = ByteBuffer.allocate(24 + 40 * n).order(ByteOrder.LITTLE_ENDIAN);
@@ -110,7 +110,7 @@ class ManifestStoreTest {
     }
 
     @Test
-    void liesAreRefused() throws IOException {
+    void rejectsInconsistentPieces() throws IOException {
         ChunkId data = new ChunkId(1, 1, 1, 1);
         assertEquals(1, ManifestStore.read(piece(1, 0, 512, 512L, data), chunks).count());
         refused(piece(1, 0, 513, 512L, data));
@@ -164,7 +164,7 @@ class ManifestStoreTest {
     }
 
     @Property(tries = 500, seed = "1")
-    void noBytesMakeTheReaderFailOtherwiseThanByAnIoException(@ForAll @Size(max = 300) byte[] bytes) {
+    void arbitraryBytesFailOnlyWithAnIoException(@ForAll @Size(max = 300) byte[] bytes) {
         assertThrows(IOException.class, () -> ManifestStore.read(ChunkId.ZERO, id -> bytes));
     }
 

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class SharedLayoutTest {
     @Test
-    void headerAndPlacesAreTheGoldenOnes() {
+    void headerAndOffsetsMatchTheGoldenLayout() {
         SharedLayout layout = new SharedLayout(new ChunkId(1, 2, 3, 4), 1_000_000, 40_000);
         ByteBuffer header = layout.header();
         byte[] bytes = new byte[header.capacity()];

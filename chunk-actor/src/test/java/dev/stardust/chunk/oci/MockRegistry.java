@@ -19,13 +19,13 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import javax.net.ssl.SSLContext;
 
-/** A registry in this process, on a port of its own at 127.0.0.1, whose answers tests can replace. */
+/** An in-process image registry on a loopback port, whose responses tests can override. */
 final class MockRegistry implements AutoCloseable {
     static final ObjectMapper JSON = new ObjectMapper();
     static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
     static final String INDEX = "application/vnd.oci.image.index.v1+json";
 
-    /** Answers instead of the registry; false leaves it to that. */
+    /** Overrides a response. Returns false to let the registry respond. */
     @FunctionalInterface
     interface Instead {
         boolean answer(HttpExchange http, String path) throws IOException;
@@ -33,7 +33,7 @@ final class MockRegistry implements AutoCloseable {
 
     final Map<String, byte[]> files = new ConcurrentHashMap<>();
 
-    /** What was asked: method, path, range and authorization. */
+    /** The requests received: method, path, range and authorization. */
     final List<String> asked = new CopyOnWriteArrayList<>();
 
     volatile Instead instead = (http, path) -> false;
@@ -45,7 +45,7 @@ final class MockRegistry implements AutoCloseable {
         this(null);
     }
 
-    /** One that speaks TLS, unless {@code tls} is null. */
+    /** Creates a registry that uses TLS, unless {@code tls} is null. */
     MockRegistry(SSLContext tls) throws IOException {
         InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         server = tls == null ? HttpServer.create(address, 0) : HttpsServer.create(address, 0);
@@ -120,7 +120,7 @@ final class MockRegistry implements AutoCloseable {
         return send(http, 401, new byte[0]);
     }
 
-    /** Has a blob from now on; gives its descriptor. */
+    /** Adds a blob and returns its descriptor. */
     Map<String, Object> blob(String type, byte[] bytes) {
         files.put("/v2/team/app/blobs/" + Blob.of(bytes).digest(), bytes);
         return descriptor(type, bytes);
@@ -130,7 +130,7 @@ final class MockRegistry implements AutoCloseable {
         return Map.of("mediaType", type, "digest", Blob.of(bytes).digest(), "size", bytes.length);
     }
 
-    /** Has an image under a tag; gives the descriptor of its manifest. */
+    /** Adds a tagged image and returns the descriptor of its manifest. */
     Map<String, Object> image(String tag, String architecture, byte[]... layers) throws IOException {
         byte[] config = JSON.writeValueAsBytes(Map.of("os", "linux", "architecture", architecture));
         byte[] manifest = JSON.writeValueAsBytes(Map.of(

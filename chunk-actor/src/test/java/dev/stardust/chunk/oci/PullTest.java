@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Images on their way from a registry that is slow, broken, or means harm. */
+/** Pulls images from registries that are slow, broken or malicious. */
 class PullTest {
     private static final Login LOGIN = new Login("ann", "secret", null);
     private static final String BASIC = "Basic YW5uOnNlY3JldA==";
@@ -93,14 +93,14 @@ class PullTest {
         assertEquals(1, registry.count(blob));
         assertHas(pull(null), layer);
         assertEquals(1, registry.count(blob), "it was here");
-        // What a disk has spoilt is fetched again.
+        // A corrupt cached layer is downloaded again.
         Files.write(dir.resolve("layers").resolve(Sha256.of(layer)), new byte[layer.length]);
         assertHas(pull(null), layer);
         assertEquals(2, registry.count(blob));
     }
 
     @Test
-    void whatBreaksOffIsGoneOnWith() throws IOException {
+    void resumesAnInterruptedDownload() throws IOException {
         registry.image("1", "amd64", layer);
         AtomicInteger breaks = new AtomicInteger();
         registry.instead = (http, path) -> {
@@ -118,7 +118,7 @@ class PullTest {
     }
 
     @Test
-    void whatAnEarlierAttemptLeftIsUsedOnlyIfItIsRight() throws IOException {
+    void restartsADownloadWhosePartialFileIsCorrupt() throws IOException {
         registry.image("1", "amd64", layer);
         Path part = Files.createDirectories(dir.resolve("layers")).resolve(Sha256.of(layer) + ".part");
         Files.write(part, new byte[1000]);
@@ -129,7 +129,7 @@ class PullTest {
     }
 
     @Test
-    void otherBytesThanPromisedAreRefused() throws IOException {
+    void rejectsALayerThatDoesNotMatchItsDescriptor() throws IOException {
         registry.image("1", "amd64", layer);
         String path = "/v2/team/app/blobs/" + Blob.of(layer).digest();
         byte[] wrong = layer.clone();
@@ -145,7 +145,7 @@ class PullTest {
                 MockRegistry.JSON.writeValueAsBytes(
                         Map.of("layers", List.of(Map.of("digest", Blob.of(layer).digest(), "size", Long.MAX_VALUE)))));
         assertTrue(
-                assertThrows(IOException.class, () -> pull(null)).getMessage().contains("are refused"));
+                assertThrows(IOException.class, () -> pull(null)).getMessage().contains("is too large"));
         try (Stream<Path> left = Files.list(dir.resolve("layers"))) {
             assertEquals(
                     0, left.filter(file -> !file.toString().endsWith(".part")).count());
@@ -168,7 +168,7 @@ class PullTest {
     }
 
     @Test
-    void tokensAreAskedForWithTheLoginAndOurOwnScope() throws IOException {
+    void requestsTokensWithTheLoginAndTheClientsScope() throws IOException {
         registry.image("1", "amd64", layer);
         registry.instead = (http, path) -> {
             if (path.startsWith("/token")) {
@@ -191,7 +191,7 @@ class PullTest {
     }
 
     @Test
-    void anIdentityTokenIsShownAsOne() throws IOException {
+    void sendsAnIdentityTokenAsARefreshToken() throws IOException {
         registry.image("1", "amd64", layer);
         AtomicInteger good = new AtomicInteger();
         registry.instead = (http, path) -> {
@@ -209,7 +209,7 @@ class PullTest {
     }
 
     @Test
-    void aLoginThatIsWantedOrWrongIsTold() throws IOException {
+    void reportsAMissingOrWrongLogin() throws IOException {
         registry.image("1", "amd64", layer);
         registry.instead =
                 (http, path) -> !BASIC.equals(http.getRequestHeaders().getFirst("Authorization"))
@@ -265,20 +265,21 @@ class PullTest {
     }
 
     @Test
-    void circlesAndOtherSchemesAreNotFollowed() throws IOException {
+    void rejectsRedirectLoopsAndOtherSchemes() throws IOException {
         registry.image("1", "amd64", layer);
         registry.instead = (http, path) -> MockRegistry.redirect(http, path);
-        assertTrue(
-                assertThrows(IOException.class, () -> pull(null)).getMessage().contains("circles"));
+        assertTrue(assertThrows(IOException.class, () -> pull(null))
+                .getMessage()
+                .contains("redirected more than 5 times"));
         registry.instead = (http, path) -> MockRegistry.redirect(http, "file:///etc/hostname");
-        refused(ErrorCode.REFUSED, null, "leads to file:///etc/hostname");
+        refused(ErrorCode.REFUSED, null, "redirects to file:///etc/hostname");
         registry.instead =
                 (http, path) -> MockRegistry.challenge(http, "Bearer realm=\"file:///etc/hostname\",service=\"x\"");
-        refused(ErrorCode.REFUSED, LOGIN, "leads to file:///etc/hostname");
+        refused(ErrorCode.REFUSED, LOGIN, "redirects to file:///etc/hostname");
     }
 
     @Test
-    void whoAsksTooMuchWaitsAsLongAsHeIsTold() throws IOException {
+    void honorsRetryAfterWhenRateLimited() throws IOException {
         registry.image("1", "amd64", layer);
         AtomicInteger times = new AtomicInteger();
         registry.instead = (http, path) -> {
@@ -292,19 +293,20 @@ class PullTest {
             http.getResponseHeaders().set("Retry-After", "21600");
             return MockRegistry.send(http, 429, new byte[0]);
         };
-        refused(ErrorCode.REFUSED, null, "try again in 21600 s", "logged in");
+        refused(ErrorCode.REFUSED, null, "try again in 21600 s", "logged-in users");
     }
 
     @Test
-    void whatIsNotThereIsToldWithWhatIs() throws IOException {
-        refused(ErrorCode.NOT_FOUND, null, "has no team/app");
+    void reportsAMissingImageWithTheAvailableTags() throws IOException {
+        refused(ErrorCode.NOT_FOUND, null, "has no repository team/app");
         registry.files.put("/v2/team/app/tags/list", "{\"tags\":[\"2\",\"latest\"]}".getBytes(StandardCharsets.UTF_8));
-        refused(ErrorCode.NOT_FOUND, null, "has no 1 of team/app, but 2, latest");
+        refused(ErrorCode.NOT_FOUND, null, "has no version 1 of team/app; available tags: 2, latest");
         registry.manifest("1", "old", "{\"schemaVersion\":1,\"fsLayers\":[]}".getBytes(StandardCharsets.UTF_8));
         refused(ErrorCode.REFUSED, null, "schema 1");
         registry.manifest("1", "page", "<html>".getBytes(StandardCharsets.UTF_8));
-        assertTrue(
-                assertThrows(IOException.class, () -> pull(null)).getMessage().contains("is no registry"));
+        assertTrue(assertThrows(IOException.class, () -> pull(null))
+                .getMessage()
+                .contains("does not seem to be an image registry"));
     }
 
     @Test
@@ -312,7 +314,7 @@ class PullTest {
         registry.image("1", "amd64", layer);
         try (MockRegistry mirror = new MockRegistry()) {
             mirror.image("1", "amd64", layer);
-            // It forgets the layer: the registry goes on.
+            // The mirror lacks the layer, so the pull falls back to the registry.
             mirror.files.remove("/v2/team/app/blobs/" + Blob.of(layer).digest());
             assertHas(pull(List.of(mirror.source(), registry.source()), LOGIN, Progress.NONE), layer);
             assertTrue(mirror.asked.stream().allMatch(each -> each.endsWith(" null")), mirror.asked::toString);
@@ -324,7 +326,7 @@ class PullTest {
     }
 
     @Test
-    void whatNobodyUsedForLongestGoesFirst() throws IOException {
+    void evictsTheLeastRecentlyUsedLayer() throws IOException {
         byte[] second = {4, 5, 6};
         registry.image("1", "amd64", layer);
         pull(null);

@@ -20,7 +20,7 @@ class PushTest {
     @TempDir
     Path dir;
 
-    /** Takes uploads as a registry does, if the login comes with them. */
+    /** Makes the registry accept authenticated uploads. */
     private static void take(MockRegistry registry) {
         registry.instead = (http, path) -> {
             String method = http.getRequestMethod();
@@ -43,7 +43,7 @@ class PushTest {
     }
 
     @Test
-    void whatIsPushedCanBePulledAndIsSentOnce() throws IOException {
+    void aPushedImageCanBePulledAndIsUploadedOnce() throws IOException {
         Path root = Files.createDirectories(dir.resolve("root"));
         Files.writeString(root.resolve("hello"), "hello");
         Path ext4 = Files.createFile(dir.resolve("ext4"));

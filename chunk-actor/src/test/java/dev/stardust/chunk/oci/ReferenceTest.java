@@ -39,7 +39,7 @@ class ReferenceTest {
     }
 
     @Test
-    void digestsAndLongNamesHaveShortOnes() {
+    void derivesShortNamesForDigestsAndLongReferences() {
         Reference exact = Reference.parse("debian@" + DIGEST, Reference.DOCKER);
         assertEquals("docker.io/library/debian@" + DIGEST, exact.toString());
         assertEquals("debian-0123456789ab", exact.imageName());
@@ -65,12 +65,12 @@ class ReferenceTest {
                 "u@h.io/app",
                 "a/../b"
             })
-    void whatIsNoNameIsRefused(String text) {
+    void rejectsInvalidReferences(String text) {
         assertThrows(ClusterException.class, () -> Reference.parse(text, Reference.DOCKER));
     }
 
     @Test
-    void settingsSayWhereImagesComeFrom() {
+    void settingsSelectTheDefaultRegistryAndMirrors() {
         Registries none = new Registries("", "");
         assertFalse(none.tell("debian"));
         assertTrue(none.tell("quay.io/a/b"));
@@ -89,9 +89,9 @@ class ReferenceTest {
         assertThrows(ClusterException.class, () -> new Registries("a/b", ""));
     }
 
-    /** Nothing is asked here: these are rules about addresses. */
+    /** Tests only the address rules; no request is sent. */
     @Test
-    void aRegistryLeadsNoFurtherInsideThanItIs() throws UnknownHostException {
+    void aRegistryCannotRedirectToAMorePrivateNetwork() throws UnknownHostException {
         int internet = Leading.depth(InetAddress.getByName("192.0.2.1"));
         int network = Leading.depth(InetAddress.getByName("10.1.2.3"));
         int machine = Leading.depth(InetAddress.getLoopbackAddress());

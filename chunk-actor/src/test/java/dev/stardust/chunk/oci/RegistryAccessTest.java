@@ -186,7 +186,7 @@ class RegistryAccessTest {
         trust("certs.d/" + NAME);
         proxy.required = PROXY_LOGIN;
         environment.put("HTTPS_PROXY", "ann:" + PASSWORD_IN_URL + "@" + proxy.address());
-        refused(NAME + ":" + registry.port(), false, "answered 407");
+        refused(NAME + ":" + registry.port(), false, "returned HTTP 407");
         assertEquals(List.of(), leaked);
     }
 
@@ -196,7 +196,7 @@ class RegistryAccessTest {
         MockRegistry local = registry(null);
         registry.instead = (http, path) -> MockRegistry.redirect(http, "http://" + local.host() + path);
         environment.put("HTTP_PROXY", proxy.address());
-        refused(NAME + ":" + registry.port(), true, "an address of this network or machine");
+        refused(NAME + ":" + registry.port(), true, "an internal address");
         assertEquals(List.of(), local.asked);
     }
 
@@ -214,7 +214,7 @@ class RegistryAccessTest {
     }
 
     @Test
-    void aCaFileIsReadAsPeopleSaveIt() throws IOException, CertificateException {
+    void acceptsCaFilesInCommonEncodings() throws IOException, CertificateException {
         String host = registry(NAME).host();
         Path file = trust("certs.d/" + host);
         String pem = authority.publicText();
@@ -239,7 +239,7 @@ class RegistryAccessTest {
     }
 
     @Test
-    void onlyAServerWithoutTlsLeadsToTheAdviceOfPlainHttp() throws IOException {
+    void suggestsPlainHttpOnlyForAServerWithoutTls() throws IOException {
         try (ServerSocket server = new ServerSocket(0, 0, InetAddress.getLoopbackAddress())) {
             CompletableFuture<?> answered = CompletableFuture.runAsync(() -> {
                 try (Socket client = server.accept()) {

@@ -66,7 +66,7 @@ class ForeignDisksTest {
     }
 
     @Test
-    void aCompressedImageIsTheDiskItHolds() throws Exception {
+    void importsACompressedQcow2() throws Exception {
         Path image = dir.resolve("disk.qcow2");
         qemuImg("convert", "-c", "-O", "qcow2", raw.toString(), image.toString());
         store.importFile("q", image, false, Progress.NONE);
@@ -95,7 +95,7 @@ class ForeignDisksTest {
         assertNothingLeft();
     }
 
-    /** Whatever the file is called. */
+    /** The format is detected by content, not by file name. */
     @ParameterizedTest
     @CsvSource({
         "vmdk, ''",
@@ -106,7 +106,7 @@ class ForeignDisksTest {
         "vpc, 'subformat=fixed'",
         "vhdx, ''"
     })
-    void otherHypervisorsDisksAreWhatTheyHold(String format, String options) throws Exception {
+    void importsDisksOfOtherHypervisors(String format, String options) throws Exception {
         Path image = dir.resolve("downloaded.img");
         List<String> words = new ArrayList<>(List.of("convert", "-O", format));
         if (!options.isEmpty()) {
@@ -167,27 +167,27 @@ class ForeignDisksTest {
         "'\u007fELF', a Linux program",
         "'#!/bin/sh', a script"
     })
-    void whatIsNoDiskIsRefusedAsWhatItSeemsToBe(String begin, String seems) throws IOException {
+    void rejectsANonDiskAndNamesItsType(String begin, String seems) throws IOException {
         for (int size : new int[] {100, 1024}) {
             byte[] text = Arrays.copyOf(begin.getBytes(StandardCharsets.UTF_8), size);
             Path page = Files.write(dir.resolve("debian.qcow2"), text);
-            assertTrue(refused(page).contains("is no disk: it seems to be " + seems));
+            assertTrue(refused(page).contains("is not a disk image: it seems to be " + seems));
         }
         assertNothingLeft();
     }
 
     @Test
-    void aTextIsNoDiskAndWhatBeginsWithZerosMayBeOne() throws IOException {
+    void rejectsPlainTextButAcceptsTextPaddedWithZeros() throws IOException {
         Path file = dir.resolve("disk.raw");
         Files.writeString(file, "404: Not Found\n" + "x".repeat(497));
-        assertTrue(refused(file).contains("a text that begins with '404: Not Found'"));
+        assertTrue(refused(file).contains("a text file that begins with '404: Not Found'"));
         Files.write(file, Arrays.copyOf("a label".getBytes(StandardCharsets.UTF_8), 512));
         assertEquals(512, store.importFile("label", file, false, Progress.NONE).sizeBytes());
     }
 
-    /** As clouds hand them out: a tar with nothing in it but the disk, or with what Vagrant says of it. */
+    /** Cloud images come as a tar with only the disk, or with the disk and Vagrant metadata. */
     @Test
-    void theDiskOfATarOfACloudIsFound() throws Exception {
+    void extractsTheDiskFromACloudImageTar() throws Exception {
         Path cloud = dir.resolve("cloud.tar.gz");
         run("tar", "-C", dir.toString(), "-czSf", cloud.toString(), "./disk.raw");
         holdsTheDisk(cloud);
@@ -224,7 +224,7 @@ class ForeignDisksTest {
     }
 
     @Test
-    void damagedOnesAreRefusedWithTheFile() throws Exception {
+    void rejectsDamagedImagesAndNamesTheFile() throws Exception {
         Path image = dir.resolve("disk.qcow2");
         qemuImg("convert", "-O", "qcow2", raw.toString(), image.toString());
         Path cut = dir.resolve("cut.qcow2");

@@ -74,7 +74,7 @@ class LocalStoreTest {
     }
 
     @Property(tries = 15, seed = "1")
-    void anImageComesBackBitByBit(@ForAll long seed, @ForAll @IntRange(min = 1, max = 8_000) int sectors)
+    void anImageRoundTripsExactly(@ForAll long seed, @ForAll @IntRange(min = 1, max = 8_000) int sectors)
             throws IOException {
         Path folder = Files.createTempDirectory("local");
         try (LocalStore local = LocalStore.open(folder.resolve("store"))) {
@@ -103,7 +103,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void whatWasImportedIsThereAfterAReopening() throws IOException {
+    void importedImagesSurviveReopening() throws IOException {
         byte[] image = random(1, 1 << 20);
         add("one", image);
         store.close();
@@ -113,7 +113,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void usageSaysWhatIsSharedAndWhatARemovalFrees() throws IOException {
+    void usageReportsSharedAndExclusiveBytes() throws IOException {
         byte[] a = random(1, 1 << 20);
         byte[] b = Arrays.copyOf(a, 2 << 20);
         System.arraycopy(random(2, 1 << 20), 0, b, 1 << 20, 1 << 20);
@@ -125,7 +125,7 @@ class LocalStoreTest {
         StoreUsage.OfImage ofB = usage.images().get(1);
         assertEquals(1 << 20, ofA.uniqueBytes());
         assertEquals(2 << 20, ofB.uniqueBytes());
-        // Where a's last chunk ends is not where b's data changes: that chunk is of one only.
+        // The last chunk of a ends where b's data continues, so b does not share that chunk.
         assertTrue(ofA.ownBytes() <= 64 << 10, ofA.toString());
         assertTrue(ofB.ownBytes() >= 1 << 20 && ofB.ownBytes() <= (1 << 20) + (64 << 10), ofB.toString());
         assertEquals(usage.uniqueBytes(), (2L << 20) + ofA.ownBytes());
@@ -179,7 +179,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void anExportOverwritesNothingAndLeavesNothingHalf() throws IOException {
+    void anExportNeverOverwritesOrLeavesAPartialFile() throws IOException {
         add("one", random(1, 1 << 20));
         Path there = Files.writeString(dir.resolve("there"), "mine");
         assertThrows(FileAlreadyExistsException.class, () -> store.export("one", there, Progress.NONE));
@@ -239,7 +239,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void aScrubNamesTheImagesThatLostSomethingAndAReplicaMendsThem() throws IOException {
+    void aScrubNamesDamagedImagesAndRepairsThemFromAReplica() throws IOException {
         byte[] a = random(1, 1 << 20);
         byte[] b = random(2, 1 << 20);
         add("a", a);

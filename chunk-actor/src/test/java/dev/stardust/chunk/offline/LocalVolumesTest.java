@@ -93,7 +93,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void aVolumeWhoseMakingACrashCutShortIsGoneWhenTheStoreIsOpened() throws IOException {
+    void openingRemovesAVolumeWhoseCreationCrashed() throws IOException {
         volumes.create("whole", MIB);
         Files.createFile(dir.resolve("store/volumes/begun.tiny"));
         reopen();
@@ -102,7 +102,7 @@ class LocalVolumesTest {
         assertArrayEquals(new byte[MIB], content(store, "begun"));
     }
 
-    /** What each volume holds is compared with plain arrays, whatever is done to them in whatever order. */
+    /** Compares each volume with a plain array after random operations. */
     @Property(tries = 25, seed = "1")
     void volumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
         Path folder = Files.createTempDirectory("volumes");
@@ -216,7 +216,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void clonesShareWhatTheyHadAndGoTheirOwnWays() throws IOException {
+    void clonesShareExistingDataAndThenDiverge() throws IOException {
         byte[] image = random(1, MIB);
         addImage(store, "image", image);
         volumes.createFrom("a", store.image("image"));
@@ -238,7 +238,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void whatTwoVolumesWroteAlikeIsStoredOnceOnceItIsDeduplicated() throws IOException {
+    void deduplicationStoresIdenticalWritesOnce() throws IOException {
         byte[] data = random(4, 2 * MIB);
         volumes.create("a", 8L * MIB);
         volumes.create("b", 8L * MIB);
@@ -266,7 +266,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void discardGivesSpaceBack() throws IOException {
+    void discardFreesSpace() throws IOException {
         volumes.create("v", 16L * MIB);
         write(store, "v", 0, random(5, 8 * MIB));
         Path delta = files("volumes").stream()
@@ -282,7 +282,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void whatIsWrittenWhileItIsDeduplicatedIsNotLost() throws Exception {
+    void writesDuringDeduplicationAreKept() throws Exception {
         volumes.create("v", 4L * MIB);
         byte[] expected = new byte[4 * MIB];
         try (LayeredVolume v = volumes.open("v")) {
@@ -363,7 +363,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void whatWasCutOffIsGone() throws IOException {
+    void truncatedDataDoesNotReappearAfterGrowing() throws IOException {
         addImage(store, "image", random(10, MIB));
         volumes.createFrom("v", store.image("image"));
         byte[] start = Arrays.copyOf(content(store, "v"), MIB / 2);
@@ -375,7 +375,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void filesThatACrashHasLeftGo() throws IOException {
+    void removesFilesLeftByACrash() throws IOException {
         volumes.create("v", MIB);
         write(store, "v", 0, random(11, 5000));
         volumes.create("gone", MIB);
@@ -396,7 +396,7 @@ class LocalVolumesTest {
     }
 
     @Test
-    void badRequestsAreRefusedAndTellWhy() throws IOException {
+    void rejectsInvalidRequestsWithAReason() throws IOException {
         volumes.create("v", MIB);
         assertThrows(FileAlreadyExistsException.class, () -> volumes.create("v", MIB));
         assertThrows(FileAlreadyExistsException.class, () -> volumes.clone("v", "v"));
@@ -404,7 +404,7 @@ class LocalVolumesTest {
         assertThrows(NoSuchFileException.class, () -> volumes.clone("w", "x"));
         assertTrue(assertThrows(IOException.class, () -> volumes.create("../w", MIB))
                 .getMessage()
-                .contains("no name for a volume"));
+                .contains("not a valid name for a volume"));
         assertTrue(assertThrows(IOException.class, () -> volumes.create("w", 1000))
                 .getMessage()
                 .contains("multiple of 512"));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Where volumes say that they are zero, they are, whatever their layers. */
+/** Ranges that a volume reports as zero really are zero, through all layers. */
 class VolumeExtentTest {
     private static final int MIB = 1 << 20;
 
@@ -49,7 +49,7 @@ class VolumeExtentTest {
         store.close();
     }
 
-    /** How many bytes it knows to be zeros. */
+    /** Returns the bytes that the volume reports as zero. */
     private long zeros() throws IOException {
         try (LayeredVolume v = volumes.open("v")) {
             long zeros = 0;
@@ -81,7 +81,7 @@ class VolumeExtentTest {
     }
 
     @Test
-    void holesOfTheImageAndOfWhatWasWrittenAreKnownThroughAllLayers() throws IOException {
+    void reportsHolesThroughAllLayers() throws IOException {
         assertEquals(2 * MIB, zeros(), "the image's hole");
         write(2 * MIB, 64 << 10);
         assertEquals(2 * MIB - (64 << 10), zeros(), "a part of it was written");

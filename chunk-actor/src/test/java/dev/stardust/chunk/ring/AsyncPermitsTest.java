@@ -21,7 +21,7 @@ class AsyncPermitsTest {
     }
 
     @Test
-    void noMoreThanSoManyRunAtOnceAndAllRunInTheEnd() {
+    void limitsConcurrencyAndEventuallyRunsAllTasks() {
         List<CompletableFuture<String>> results = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
             results.add(start());
@@ -42,7 +42,7 @@ class AsyncPermitsTest {
     }
 
     @Test
-    void aTaskThatCannotStartGivesItsTurnBack() {
+    void aTaskThatFailsToStartReleasesItsPermit() {
         for (int i = 0; i < 5; i++) {
             CompletableFuture<String> failed = permits.run(() -> {
                 throw new IllegalStateException("cannot start");

@@ -44,7 +44,7 @@ class ChunkFrameTest {
     }
 
     @Property(tries = 500, seed = "1")
-    void noiseIsReadOrRefusedWithAReason(@ForAll @Size(max = 120) byte[] noise) {
+    void randomBytesAreParsedOrRejectedWithAReason(@ForAll @Size(max = 120) byte[] noise) {
         UnsafeBuffer buffer = new UnsafeBuffer(noise);
         try {
             ChunkFrame.requestId(buffer, 0, noise.length);
@@ -57,7 +57,7 @@ class ChunkFrameTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void damagedNumbersAreRefused(@ForAll @IntRange(min = 40, max = 47) int at, @ForAll byte value) {
+    void rejectsDamagedHeaderFields(@ForAll @IntRange(min = 40, max = 47) int at, @ForAll byte value) {
         byte[] bytes = written(1, new StoredChunk(ID, 3, false, ByteBuffer.wrap(new byte[] {1, 2, 3})));
         boolean same = bytes[at] == value;
         bytes[at] = value;

@@ -40,11 +40,14 @@ import org.junit.jupiter.api.io.TempDir;
 /** Three hosts, two replicas. */
 @Timeout(180)
 class ChunkRingTest {
-    /** When all hosts answer: a stall of this machine must not count as a dead host. */
+    /**
+     * The timeout when all hosts respond. It is long, so that a stall of the test machine does not look like a dead
+     * host.
+     */
     private static final long PATIENT_MS = 30_000;
-    /** When one does not. */
+    /** The timeout when one host is down. */
     private static final long IMPATIENT_MS = 4_000;
-    /** When no other host answers, so that a stall cannot change the outcome. */
+    /** The timeout when all other hosts are down, so that a stall cannot change the outcome. */
     private static final long NOBODY_ANSWERS_MS = 300;
 
     private static final RingSnapshot RING =
@@ -137,7 +140,7 @@ class ChunkRingTest {
     }
 
     @Test
-    void aHostWhoseDiskIsFullIsGivenChunksOnlyIfTooFewOthersHaveRoom() throws IOException {
+    void aFullHostReceivesChunksOnlyIfTooFewOthersHaveSpace() throws IOException {
         start(PATIENT_MS);
         setRing(RING);
         byte[] raw = chunkOwnedBy("host-b", "host-a");
@@ -176,11 +179,11 @@ class ChunkRingTest {
         c.stop();
         IOException few =
                 assertThrows(IOException.class, () -> importInto(a, TestChunks.cut(TestChunks.image(1 << 20, 4))));
-        assertTrue(few.getMessage().contains("does not find 2 hosts"), few.getMessage());
+        assertTrue(few.getMessage().contains(" on 2 hosts: no other host is left"), few.getMessage());
     }
 
     @Test
-    void aHostWithAnOldRingIsToldSoAndTriesAgainWithTheNewOne() throws Exception {
+    void aHostWithAStaleRingRetriesWithTheNewOne() throws Exception {
         start(PATIENT_MS);
         setRing(RingSnapshot.first("host-a", 1, 2));
         Map<ChunkId, byte[]> image = TestChunks.cut(TestChunks.image(1 << 20, 5));
@@ -214,7 +217,7 @@ class ChunkRingTest {
     }
 
     @Test
-    void afterTheRingGrewReadersFindWhatWasNotMovedAndMendTheOwners() throws Exception {
+    void afterTheRingGrowsReadersFindUnmovedChunksAndRepairTheOwners() throws Exception {
         start(PATIENT_MS);
         setRing(RingSnapshot.first("host-a", 1, 2));
         byte[] raw = chunkOwnedBy("host-b", "host-c");
@@ -230,19 +233,19 @@ class ChunkRingTest {
     }
 
     @Test
-    void aChunkThatIsNowhereIsNamed() throws IOException {
+    void reportsTheIdOfAChunkThatNoHostHas() throws IOException {
         start(PATIENT_MS);
         setRing(RING);
         ChunkId id = Blake3.hash(new byte[] {1, 2, 3});
         CompletionException none = assertThrows(CompletionException.class, () -> fetch(a, List.of(id)));
         assertTrue(none.getCause() instanceof ChunkTransferException, none.toString());
-        assertTrue(none.getMessage().contains("chunk " + id + " is nowhere"), none.getMessage());
+        assertTrue(none.getMessage().contains("chunk " + id + " was not found on any host"), none.getMessage());
         assertTrue(none.getMessage().contains("[host-b, host-c]"), none.getMessage());
         assertThrows(IOException.class, () -> a.node.tier().fetch(id));
     }
 
     @Test
-    void aDamagedReplicaIsPassedOver() throws IOException {
+    void skipsADamagedReplica() throws IOException {
         start(PATIENT_MS);
         setRing(RING);
         byte[] raw = chunkOwnedBy("host-b", "host-c");
@@ -255,7 +258,7 @@ class ChunkRingTest {
     }
 
     @Test
-    void aChunkOfTheWrongBytesIsRefusedByWhoeverAskedForIt() throws IOException {
+    void theReceiverRejectsAChunkWithAWrongHash() throws IOException {
         start(PATIENT_MS);
         setRing(RING);
         byte[] raw = chunkOwnedBy("host-b", "host-c");

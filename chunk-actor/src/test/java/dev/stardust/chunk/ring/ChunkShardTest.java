@@ -45,7 +45,7 @@ class ChunkShardTest {
     }
 
     @Test
-    void whatIsWrittenIsRead() {
+    void readsBackWrittenChunks() {
         shard.run(new ChunkShard.FindLacking(1, 3, List.of(ID), answers.getRef()));
         assertEquals(new ChunkShard.Done(1, List.of(), List.of(ID)), answers.receiveMessage());
         shard.run(new ChunkShard.Write(2, 3, List.of(chunk(ID)), answers.getRef()));
@@ -57,7 +57,7 @@ class ChunkShardTest {
     }
 
     @Test
-    void anotherEpochIsRefusedWithThePresentOne() throws IOException {
+    void rejectsAWrongEpochAndReturnsTheCurrentOne() throws IOException {
         shard.run(new ChunkShard.Write(1, 2, List.of(chunk(ID)), answers.getRef()));
         assertEquals(new ChunkShard.Refused(1, 3), answers.receiveMessage());
         shard.run(new ChunkShard.Read(2, 4, List.of(ID), answers.getRef()));
@@ -69,7 +69,7 @@ class ChunkShardTest {
     }
 
     @Test
-    void aChunkThatIsNotItsIdIsRefused() throws IOException {
+    void rejectsAChunkThatDoesNotMatchItsId() throws IOException {
         ChunkId wrong = new ChunkId(1, 2, 3, 4);
         shard.run(new ChunkShard.Write(1, 3, List.of(chunk(wrong)), answers.getRef()));
         ChunkShard.Failed failed = (ChunkShard.Failed) answers.receiveMessage();

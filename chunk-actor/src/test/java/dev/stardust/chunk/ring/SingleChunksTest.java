@@ -27,7 +27,7 @@ class SingleChunksTest {
     private final List<ChunkId> withC = new ArrayList<>();
     private ChunkStore store;
 
-    /** The store is that of a. */
+    /** The store belongs to host a. */
     @BeforeEach
     void fill(@TempDir Path folder) throws IOException {
         store = ChunkStore.open(folder);
@@ -50,20 +50,20 @@ class SingleChunksTest {
     }
 
     @Test
-    void thoseAreSingleWhoseOtherHolderIsAway() throws IOException {
+    void countsChunksWhoseOtherReplicaIsDown() throws IOException {
         assertEquals(0, single(new Holders(RING, ALL), "b", "c"));
         assertEquals(withC.size(), single(new Holders(RING, ALL), "b"));
         assertEquals(0, single(new Holders(RING, Set.of("a", "b")), "b"), "b has stood in for c");
     }
 
     @Test
-    void allAreSingleOfAHostThatWasAloneOrHasGivenNoneOut() throws IOException {
+    void countsAllChunksOfAHostThatNeverReplicated() throws IOException {
         assertEquals(withB.size() + withC.size(), single(new Holders(RING, Set.of("a")), "b", "c"));
         assertEquals(withB.size() + withC.size(), single(null, "b", "c"));
     }
 
     @Test
-    void aPassCountsDownThoseThatWereSingleAndASecondOneNotTwice() throws IOException {
+    void aPassCountsDownAndASecondPassDoesNotCountTwice() throws IOException {
         SingleChunks single = SingleChunks.count(store, new Holders(RING, ALL), Set.of("b"));
         for (int pass = 0; pass < 2; pass++) {
             single.anew();

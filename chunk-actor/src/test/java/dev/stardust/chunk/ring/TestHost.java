@@ -26,7 +26,7 @@ import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** A host in this JVM with everything of its own: store, media driver, actor system with remoting. */
+/** An in-process host with its own chunk store, media driver and actor system. */
 final class TestHost implements AutoCloseable {
     final String id;
     final Path segments;
@@ -77,7 +77,7 @@ final class TestHost implements AutoCloseable {
                         ChunkMessages.register(new WireTypes())));
     }
 
-    /** The network and the actors go; the store stays open to be looked at. */
+    /** Stops the network and the actors. The store stays open for assertions. */
     void stop() {
         if (!stopped) {
             stopped = true;

@@ -83,7 +83,7 @@ class ChunkStoreDamageTest {
                     + "d1da86f70000000068656c6c6f2c206368756e6b00000000";
 
     @Test
-    void aTornTailIsCutOffAndTheStoreGoesOn() throws IOException {
+    void truncatesATornTailAndAcceptsNewChunks() throws IOException {
         List<ChunkId> ids = fill(dir, 10);
         byte[] whole = Files.readAllBytes(segment(dir));
         int lastRecord = SegmentFormat.align(SegmentFormat.RECORD_HEADER_BYTES + data(9).length);
@@ -101,7 +101,7 @@ class ChunkStoreDamageTest {
     }
 
     @Test
-    void aSegmentWithoutAWholeHeaderIsStartedAnew() throws IOException {
+    void recreatesASegmentWithAnIncompleteHeader() throws IOException {
         fill(dir, 0);
         Files.write(segment(dir), new byte[30]);
         try (ChunkStore store = ChunkStore.open(dir)) {
@@ -191,7 +191,7 @@ class ChunkStoreDamageTest {
         assertThrows(CorruptChunkException.class, () -> ChunkStore.open(dir.resolve("b")));
     }
 
-    /** A disk with room for so many bytes, in the middle of a write if need be. */
+    /** A disk with limited space, which can fill up in the middle of a write. */
     private static final class SmallDisk implements FileOpener {
         private long room;
         private boolean syncFails;
@@ -258,7 +258,7 @@ class ChunkStoreDamageTest {
     }
 
     @Test
-    void aFullDiskIsFreedByACollectionThatHasNoRoomToMoveAnything() throws IOException {
+    void garbageCollectionFreesAFullDiskWithoutCopying() throws IOException {
         SmallDisk disk = new SmallDisk(300_000);
         try (ChunkStore store = ChunkStore.open(dir, 1 << 20, disk)) {
             Random random = new Random(7);
@@ -280,7 +280,7 @@ class ChunkStoreDamageTest {
             assertEquals(1, store.stats().chunks());
             assertEquals(20_000, store.stats().rawBytes());
             assertArrayEquals(needed, store.fetch(id));
-            // Nothing is left to be freed without room.
+            // Nothing else can be freed without free space.
             assertEquals(
                     0,
                     store.collect((pieces, root) -> root.accept(id), segment -> false, true)
@@ -298,7 +298,7 @@ class ChunkStoreDamageTest {
     }
 
     @Test
-    void aFullDiskWithoutRoomForASegmentLeavesNothingBehind() throws IOException {
+    void aFailedSegmentCreationLeavesNoFile() throws IOException {
         try (ChunkStore store = ChunkStore.open(dir, 1 << 20, new SmallDisk(10))) {
             assertThrows(DiskFullException.class, () -> store.put(ByteBuffer.wrap(data(1))));
             assertFalse(Files.exists(segment(dir)));

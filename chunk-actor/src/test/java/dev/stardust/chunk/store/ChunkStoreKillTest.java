@@ -23,7 +23,7 @@ class ChunkStoreKillTest {
         return bytes;
     }
 
-    /** Puts chunks from number {@code args[1]} on for ever and says which are durable. */
+    /** Writes chunks from number {@code args[1]} on in an endless loop, and prints the number of each synced one. */
     static final class Putter {
         private Putter() {}
 
@@ -41,7 +41,7 @@ class ChunkStoreKillTest {
     }
 
     @Test
-    void whatWasAcknowledgedSurvivesKill9AtAnyMoment() throws Exception {
+    void acknowledgedChunksSurviveSigkill() throws Exception {
         Random random = new Random(System.nanoTime());
         int next = 0;
         for (int round = 0; round < 4; round++) {

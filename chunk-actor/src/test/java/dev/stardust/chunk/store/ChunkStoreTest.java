@@ -43,7 +43,7 @@ class ChunkStoreTest {
     }
 
     @Test
-    void whatWasPutIsReadBackAlsoAfterReopening() throws IOException {
+    void chunksAreReadBackAlsoAfterReopening() throws IOException {
         List<ChunkId> ids = new ArrayList<>();
         try (ChunkStore store = ChunkStore.open(dir)) {
             for (int i = 0; i < 100; i++) {
@@ -197,7 +197,7 @@ class ChunkStoreTest {
     }
 
     @Test
-    void aClosedStoreSaysSo() throws IOException {
+    void aClosedStoreRejectsWrites() throws IOException {
         ChunkStore store = ChunkStore.open(dir);
         store.close();
         store.close();

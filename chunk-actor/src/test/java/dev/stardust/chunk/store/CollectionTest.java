@@ -73,7 +73,7 @@ class CollectionTest {
     }
 
     @Test
-    void whatNoRootNeedsGoesAndTheRestStaysAlsoAfterReopening() throws IOException {
+    void freesUnreferencedChunksAndKeepsTheRestAfterReopening() throws IOException {
         List<ChunkId> ids;
         List<ChunkId> kept;
         try (ChunkStore store = open()) {
@@ -124,7 +124,7 @@ class CollectionTest {
     }
 
     @Test
-    void aSegmentThatIsHeldStaysWhereItIs() throws IOException {
+    void doesNotCompactAHeldSegment() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 500);
             List<ChunkId> kept = everyThird(ids);
@@ -139,7 +139,7 @@ class CollectionTest {
     }
 
     @Test
-    void aDeadChunkThatIsPutAgainWhileItIsCollectedLives() throws IOException {
+    void keepsAChunkThatIsPutAgainDuringACollection() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 300);
             ChunkId again = ids.get(100);
@@ -155,7 +155,7 @@ class CollectionTest {
     }
 
     @Test
-    void aCollectionWaitsForWritersThatWereThereBefore() throws Exception {
+    void aCollectionWaitsForEarlierWriters() throws Exception {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 300);
             List<ChunkId> roots = new ArrayList<>();
@@ -187,7 +187,7 @@ class CollectionTest {
     }
 
     @Test
-    void aRootThatCannotBeReadStopsTheCollectionAndNothingGoes() throws IOException {
+    void anUnreadableRootAbortsTheCollectionWithoutFreeing() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 300);
             ChunkId gone = Blake3.hash(new byte[] {1});
@@ -201,7 +201,7 @@ class CollectionTest {
     }
 
     @Test
-    void readersAndWritersGoOnWhileCollectionsRun() throws Exception {
+    void readsAndWritesContinueDuringCollections() throws Exception {
         try (ChunkStore store = open()) {
             List<ChunkId> kept = fill(store, 0, 200);
             AtomicBoolean stop = new AtomicBoolean();
@@ -241,7 +241,7 @@ class CollectionTest {
             writer.get(30, TimeUnit.SECONDS);
             store.collect(roots(kept), segment -> false, false);
             check(store, kept, kept);
-            // Segments of which little is dead stay as they are.
+            // Segments with little garbage are not compacted.
             SweepReport left = store.collect(roots(kept), segment -> false, true);
             assertEquals(0, left.freedBytes(), left.toString());
             assertTrue(left.deadBytes() * 3 <= left.liveBytes(), left.toString());
@@ -249,7 +249,7 @@ class CollectionTest {
     }
 
     @Test
-    void aMarkingFreesInPlaceAndKeepsWhatCameMeanwhile() throws IOException {
+    void aMarkingFreesInPlaceAndKeepsConcurrentWrites() throws IOException {
         List<ChunkId> ids;
         Set<ChunkId> kept = new HashSet<>();
         try (ChunkStore store = open()) {
@@ -275,7 +275,7 @@ class CollectionTest {
     }
 
     @Test
-    void aChunkWhosePlaceIsNotedDuringAMarkingStays() throws IOException {
+    void keepsAChunkThatIsLocatedDuringAMarking() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 2);
             Marking marking = store.mark();

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What files of all systems do alike. */
+/** Behaviour that the Linux and the Java file implementations share. */
 class FileAccessTest {
     private static final int BYTES = 700_000;
 
@@ -32,7 +32,7 @@ class FileAccessTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void writesHolesAndSizesAreThoseOfAnArrayAlsoForAnInterruptedThread(boolean linux) throws IOException {
+    void behavesLikeAnArrayEvenOnAnInterruptedThread(boolean linux) throws IOException {
         Random random = new Random(18);
         NativeBuffer buffer = new NativeBuffer(BYTES);
         byte[] model = new byte[BYTES];
@@ -67,7 +67,7 @@ class FileAccessTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aFileIsMadeOnceAndHasManyReadersOrOneWriter(boolean linux) throws IOException {
+    void createIsExclusiveAndLocksAllowManyReadersOrOneWriter(boolean linux) throws IOException {
         int reading = OpenFlags.O_RDONLY.intValue();
         assertThrows(NoSuchFileException.class, () -> open(linux, reading));
         try (FileAccess writer = open(linux, NativeFile.createFlags())) {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.testing.Disposal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -28,7 +29,7 @@ class ScrubTest {
     @TempDir
     Path dir;
 
-    /** Every second compresses. */
+    /** Every second chunk is compressible. */
     private static byte[] data(int seed) {
         Random random = new Random(seed);
         byte[] bytes = new byte[1 + random.nextInt(40_000)];
@@ -67,7 +68,7 @@ class ScrubTest {
     }
 
     @Test
-    void aSoundStoreIsReadInWhole() throws IOException {
+    void scrubsAnIntactStoreCompletely() throws IOException {
         try (ChunkStore store = open(dir)) {
             fill(store, 200);
             ScrubReport report = scrub(store);
@@ -109,7 +110,9 @@ class ScrubTest {
                     at.offset() + SegmentFormat.RECORD_HEADER_BYTES + at.storedLength() - 1L,
                     0);
             assertTrue(store.has(ids.get(2)), "nobody has looked yet");
-            assertEquals("its checksum is wrong", scrub(store).damages().get(0).reason());
+            assertEquals(
+                    "the record's checksum is wrong",
+                    scrub(store).damages().get(0).reason());
             assertFalse(store.has(ids.get(2)));
         }
         try (ChunkStore store = open(dir)) {
@@ -124,7 +127,7 @@ class ScrubTest {
     }
 
     @Test
-    void theCollectionOfItsSegmentEndsTheQuarantine() throws IOException {
+    void collectingASegmentClearsItsQuarantineEntries() throws IOException {
         try (ChunkStore store = open(dir)) {
             List<ChunkId> ids = fill(store, 200);
             ChunkLocation at = store.locate(ids.get(3)).orElseThrow();
@@ -139,7 +142,7 @@ class ScrubTest {
     }
 
     @Test
-    void aScrubThatIsStoppedGoesOnWhereItWas() throws IOException {
+    void anInterruptedScrubResumes() throws IOException {
         try (ChunkStore store = open(dir)) {
             fill(store, 600);
             List<Integer> segments = SegmentReader.list(dir);
@@ -158,7 +161,7 @@ class ScrubTest {
     }
 
     @Test
-    void itGoesOnBesideCollections() throws Exception {
+    void scrubsConcurrentlyWithGarbageCollection() throws Exception {
         try (ChunkStore store = open(dir)) {
             List<ChunkId> ids = fill(store, 400);
             Thread collector = new Thread(() -> {
@@ -185,7 +188,7 @@ class ScrubTest {
     }
 
     @Test
-    void aDamagedQuarantineIsToldAndNotIgnored() throws IOException {
+    void openingFailsOnADamagedQuarantineFile() throws IOException {
         Quarantine quarantine = new Quarantine(dir);
         quarantine.add(3, 64);
         quarantine.add(4, 128);
@@ -195,6 +198,6 @@ class ScrubTest {
         assertTrue(text.startsWith("stardust-quarantine 1 crc32c="), text);
         assertTrue(text.endsWith("\n{\"records\":[{\"segment\":3,\"offset\":64}]}"), text);
         flipBit(file, 60, 1);
-        assertThrows(IOException.class, () -> open(dir));
+        assertThrows(DamagedFileException.class, () -> open(dir));
     }
 }

@@ -75,7 +75,7 @@ class SegmentIndexTest {
     }
 
     @Test
-    void thatOfAnotherSegmentOrStoreOrLengthIsNotTaken() throws IOException {
+    void rejectsAnIndexOfAnotherSegmentStoreOrLength() throws IOException {
         byte[] bytes = written(dir, one());
         assertNotNull(parse(bytes, 7, STORE, 200));
         assertNull(parse(bytes, 8, STORE, 200));
@@ -84,7 +84,7 @@ class SegmentIndexTest {
     }
 
     @Property(tries = 100, seed = "1")
-    void oneWithAFlippedBitIsNotTaken(@ForAll long seed, @ForAll @Size(max = 20) List<Long> fingerprints)
+    void rejectsAnIndexWithAFlippedBit(@ForAll long seed, @ForAll @Size(max = 20) List<Long> fingerprints)
             throws IOException {
         Path folder = Files.createTempDirectory("index");
         SegmentIndex index = new SegmentIndex();
@@ -126,7 +126,7 @@ class SegmentIndexTest {
     }
 
     @Test
-    void fullSegmentsHaveOneAndAStoreWithoutOrWithDamagedOnesIsTheSame() throws IOException {
+    void rebuildsMissingOrDamagedIndexesOfFullSegments() throws IOException {
         List<ChunkId> ids = fill(dir);
         List<Integer> segments = SegmentReader.list(dir);
         assertTrue(segments.size() > 4);
@@ -148,7 +148,7 @@ class SegmentIndexTest {
     }
 
     @Test
-    void aStoreIsOpenedByThemWithoutLookingAtFullSegments() throws IOException {
+    void opensWithoutScanningIndexedSegments() throws IOException {
         List<ChunkId> ids = fill(dir);
         byte[] bytes = Files.readAllBytes(SegmentFile.path(dir, 0));
         bytes[64] ^= 1; // A scan would miss this record.
@@ -160,7 +160,7 @@ class SegmentIndexTest {
     }
 
     @Test
-    void oneOfASegmentThatBecameTheNewestAgainIsNotUsed() throws IOException {
+    void recoversWhenAFullSegmentBecomesTheNewestAgain() throws IOException {
         List<ChunkId> ids = fill(dir);
         List<Integer> segments = SegmentReader.list(dir);
         int last = segments.get(segments.size() - 1);
@@ -175,7 +175,7 @@ class SegmentIndexTest {
     }
 
     @Test
-    void aStoreThatWasClosedIsOpenedByItsIndexesAlone() throws IOException {
+    void aCleanlyClosedStoreOpensFromItsIndexesAlone() throws IOException {
         List<ChunkId> ids = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
             try (ChunkStore store = ChunkStore.open(dir, SEGMENT_BYTES, FileOpener.REAL)) {
@@ -186,14 +186,14 @@ class SegmentIndexTest {
             }
             Path index = SegmentIndex.path(dir, 0);
             assertTrue(Files.exists(index));
-            if (i == 2) { // What a crash leaves: it is found by a scan.
+            if (i == 2) { // Simulates a crash: without the index, the records are found by a scan.
                 Files.delete(index);
             }
         }
         Path segment = SegmentFile.path(dir, 0);
         byte[] bytes = Files.readAllBytes(segment);
         byte[] damaged = bytes.clone();
-        damaged[SegmentFormat.HEADER_BYTES] ^= 1; // Not looked at when there is an index of that length.
+        damaged[SegmentFormat.HEADER_BYTES] ^= 1; // The segment is not scanned if an index matches its length.
         Files.write(segment, damaged);
         try (ChunkStore store = ChunkStore.open(dir, SEGMENT_BYTES, FileOpener.REAL)) {
             assertEquals(4, store.stats().chunks());
@@ -201,7 +201,7 @@ class SegmentIndexTest {
     }
 
     @Test
-    void aStoreThatWasClosedEmptyTakesChunks() throws IOException {
+    void aStoreThatWasClosedEmptyAcceptsChunks() throws IOException {
         ChunkId id;
         try (ChunkStore store = ChunkStore.open(dir, SEGMENT_BYTES, FileOpener.REAL)) {
             id = store.put(ByteBuffer.wrap(new byte[100]));

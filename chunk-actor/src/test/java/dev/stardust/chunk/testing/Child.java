@@ -13,8 +13,8 @@ public final class Child {
     private Child() {}
 
     /**
-     * Runs {@code main} until it has printed a number of at least {@code enough}, kills it by SIGKILL while it goes on,
-     * and returns the last number it printed.
+     * Runs {@code main} until it has printed a number of at least {@code enough}, kills it with SIGKILL, and returns
+     * the last number that it printed.
      */
     public static int runUntilKilled(Class<?> main, int enough, String... args)
             throws IOException, InterruptedException {
@@ -53,12 +53,12 @@ public final class Child {
                 .start();
     }
 
-    /** Runs {@code main}, which tells numbers by name, a line each, and may wait for what is said to it. */
+    /** Starts {@code main}, which prints one named number per line and may wait for input. */
     public static Talking talking(Class<?> main, String... args) throws IOException {
         return new Talking(start(main, args));
     }
 
-    /** A JVM that tells numbers. */
+    /** A child JVM that prints named numbers. */
     public static final class Talking implements AutoCloseable {
         private final Process process;
         private final BufferedReader out;
@@ -68,7 +68,7 @@ public final class Child {
             out = process.inputReader();
         }
 
-        /** The numbers that it tells up to the one of that name. */
+        /** Reads named numbers up to and including {@code name}. */
         public Map<String, Long> numbersUntil(String name) throws IOException {
             Map<String, Long> numbers = new HashMap<>();
             while (!numbers.containsKey(name)) {

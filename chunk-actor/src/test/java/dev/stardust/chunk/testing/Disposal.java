@@ -7,7 +7,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Removes folders of tests that JUnit does not. */
+/** Deletes test directories that JUnit does not manage. */
 public final class Disposal {
     private Disposal() {}
 

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Chunks in memory that checks the ids it is given. */
+/** An in-memory chunk store that verifies the ids of the chunks that it receives. */
 public final class MemoryChunks implements ChunkSink, ChunkSource {
     public final Map<ChunkId, byte[]> chunks = new ConcurrentHashMap<>();
     public volatile int failAfter = Integer.MAX_VALUE;

@@ -12,8 +12,8 @@ import java.util.Random;
 import jnr.constants.platform.OpenFlags;
 
 /**
- * A file on a disk whose power fails at the n-th write or sync: afterwards every call fails, and of all that was not
- * synced any sectors of 512 bytes may have reached the disk, and others not.
+ * Simulates a power failure at the n-th write or sync of a file. Every later call fails, and an arbitrary subset of the
+ * unsynced 512-byte sectors reaches the disk.
  */
 public final class PowerCutFile extends NativeFile {
     private static final int SECTOR = 512;

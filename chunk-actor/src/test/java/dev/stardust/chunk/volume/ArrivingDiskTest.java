@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A disk that is read while its chunks come from another host. */
+/** Tests lazy loading: a disk is read while its chunks are fetched from another host. */
 @Timeout(60)
 class ArrivingDiskTest {
     private static final int NEVER_MS = 3_600_000;
@@ -129,7 +129,7 @@ class ArrivingDiskTest {
         there.close();
     }
 
-    /** Its reader asks once a moment, as a worker does. */
+    /** Opens a disk whose reader requests missing extents, as a worker does. */
     private ManifestVolume disk(int quietMs) throws IOException {
         arrivals = new DiskArrivals(here, new Elsewhere(), quietMs);
         arrivals.add(extents, imported.root());
@@ -151,7 +151,7 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void aReaderGetsWhatItAsksForAndNothingElseIsBroughtForIt() throws Exception {
+    void fetchesOnlyTheChunksThatAReadNeeds() throws Exception {
         try (ManifestVolume disk = disk(NEVER_MS)) {
             assertArrayEquals(part(1_000_000, 200_000), await(disk, 1_000_000, 200_000));
             int touched = imported.manifest().firstEndingAfter(1_199_999)
@@ -163,7 +163,7 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void whatNobodyAsksForFollowsByItself() throws Exception {
+    void fetchesTheRemainingChunksInTheBackground() throws Exception {
         try (ManifestVolume disk = disk(0)) {
             while (brought.get() < imported.manifest().count()) {
                 TimeUnit.MILLISECONDS.sleep(1);
@@ -173,14 +173,14 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void aReadWaitsForASourceThatIsAwayUntilItComesBack() throws Exception {
+    void aReadWaitsUntilTheSourceIsAvailableAgain() throws Exception {
         away = true;
         try (ManifestVolume disk = disk(0)) {
             long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(300);
             while (System.nanoTime() < endNs) {
                 ChunksAwaitedException waits =
                         assertThrows(ChunksAwaitedException.class, () -> Disks.read(disk, 4096, 4096));
-                assertTrue(waits.getMessage().contains("not on this host yet"), waits.getMessage());
+                assertTrue(waits.getMessage().contains("has not been fetched to this host yet"), waits.getMessage());
                 TimeUnit.MILLISECONDS.sleep(10);
             }
             away = false;
@@ -189,7 +189,7 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void anotherReaderOfTheDiskFindsWhatCameForTheFirst() throws Exception {
+    void readersOfOneDiskShareFetchedChunks() throws Exception {
         try (ManifestVolume first = disk(NEVER_MS)) {
             await(first, 0, 100_000);
             Path map = folder.resolve("disk-1.extents");
@@ -205,7 +205,7 @@ class ArrivingDiskTest {
         }
     }
 
-    /** Brings the whole disk, and damages the chunk of its second extent here; gives where that begins in the disk. */
+    /** Fetches the whole disk, damages the local chunk of its second extent, and returns that extent's offset. */
     private int damage() throws Exception {
         try (ManifestVolume disk = disk(NEVER_MS)) {
             await(disk, 0, image.length);
@@ -226,7 +226,7 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void aDamagedChunkIsBroughtAgainForItsReaderAndForTheStore() throws Exception {
+    void repairsADamagedChunkForTheReaderAndTheStore() throws Exception {
         int second = damage();
         try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
             assertArrayEquals(image, await(mendedBy(mender), 0, image.length));
@@ -246,7 +246,7 @@ class ArrivingDiskTest {
         }
         away = false;
         try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
-            // Of long ago, and no answer to this reader.
+            // A stale note, which is not a response to this reader.
             MendNote.of(Optional.empty())
                     .write(here.folder(), imported.manifest().id(1));
             assertArrayEquals(part(second, 10), await(mendedBy(mender), second, 10));
@@ -254,7 +254,7 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void aNodeThatSaysNothingOfDamageIsNotWaitedForForEver() throws Exception {
+    void aReadTimesOutIfTheNodeNeverRepairsTheChunk() throws Exception {
         damage();
         AtomicLong nowNs = new AtomicLong();
         MendingLoader loader = new MendingLoader(ExtentMap.open(extents), segments, numbers -> {}, nowNs::get);
@@ -265,12 +265,12 @@ class ArrivingDiskTest {
     }
 
     @Test
-    void aMapWithAWrongPlaceGivesAnErrorAndNeverOtherData() throws Exception {
+    void aWrongLocationFailsTheReadInsteadOfReturningOtherData() throws Exception {
         try (ManifestVolume disk = disk(NEVER_MS)) {
             await(disk, 0, 400_000);
         }
         byte[] bytes = Files.readAllBytes(extents);
-        // The place of the second extent becomes that of the first.
+        // Point the second extent at the first extent's record.
         System.arraycopy(bytes, ExtentMap.placeAt(0), bytes, ExtentMap.placeAt(1), 8);
         Files.write(extents, bytes);
         ManifestVolume disk = ManifestVolume.of(ExtentMap.open(extents), segments);

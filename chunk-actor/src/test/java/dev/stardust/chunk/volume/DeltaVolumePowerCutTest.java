@@ -31,7 +31,7 @@ class DeltaVolumePowerCutTest {
             disk[0] = new PowerCutFile(path, calls);
             return disk[0];
         });
-        // For each sector what it may hold: what was flushed last and everything written since.
+        // The allowed contents of each sector: the last flushed data, or any later write.
         List<List<byte[]>> possible = new ArrayList<>();
         for (int s = 0; s < SECTORS; s++) {
             possible.add(new ArrayList<>(List.of(Arrays.copyOfRange(base, s * SECTOR, (s + 1) * SECTOR))));

@@ -42,7 +42,7 @@ class DeltaVolumeTest {
     }
 
     @Property(tries = 30, seed = "1")
-    void itBehavesAsAnArrayOfBytesWhateverIsDone(@ForAll long seed, @ForAll @IntRange(min = 1, max = 700) int sectors)
+    void behavesLikeAByteArrayUnderRandomOperations(@ForAll long seed, @ForAll @IntRange(min = 1, max = 700) int sectors)
             throws IOException {
         Path folder = Files.createTempDirectory("delta");
         Path file = folder.resolve("disk-0.delta");
@@ -95,7 +95,7 @@ class DeltaVolumeTest {
         }
     }
 
-    /** On a disk that has no room, not even for what is written in place. */
+    /** A file on a full disk, where even overwrites fail. */
     private static final class FullFile extends NativeFile {
         private int writesLeft = Integer.MAX_VALUE;
 
@@ -114,7 +114,7 @@ class DeltaVolumeTest {
     }
 
     @Test
-    void writesAndFlushesThatAFullDiskFailedMayBeTriedAgain() throws IOException {
+    void writesAndFlushesCanBeRetriedAfterAFullDisk() throws IOException {
         Path path = dir.resolve("d");
         byte[] data = Disks.random(1, 4096);
         AtomicReference<FullFile> file = new AtomicReference<>();
@@ -176,7 +176,7 @@ class DeltaVolumeTest {
     }
 
     @Test
-    void whatIsZeroedGivesItsSpaceBackAndHidesTheBase() throws IOException {
+    void zeroingFreesSpaceAndHidesTheBase() throws IOException {
         Path file = dir.resolve("d");
         byte[] base = Disks.random(1, 1 << 20);
         byte[] model = Disks.random(2, 1 << 20);
@@ -247,7 +247,7 @@ class DeltaVolumeTest {
     }
 
     @Test
-    void aDiskMovesBlockByBlockAlsoWhenItsLastBlockIsShort() throws IOException {
+    void copiesADiskBlockByBlockIncludingAShortLastBlock() throws IOException {
         byte[] base = Disks.random(1, 4096 * 5 + 512);
         NativeBuffer block = new NativeBuffer(4096);
         try (DeltaVolume from = open(dir.resolve("from"), base);
@@ -305,7 +305,7 @@ class DeltaVolumeTest {
     }
 
     @Test
-    void aFlippedBitInTheHeaderIsDetectedAndInOneMapCopyMended() throws IOException {
+    void detectsADamagedHeaderAndRepairsADamagedMapCopy() throws IOException {
         Path file = dir.resolve("d");
         byte[] base = Disks.random(1, 1 << 20);
         byte[] data = Disks.random(2, 100_000);
@@ -392,7 +392,7 @@ class DeltaVolumeTest {
     }
 
     @Test
-    void whatWasNotFlushedReadsAsTheBaseAfterACrash() throws IOException {
+    void unflushedWritesReadAsTheBaseAfterACrash() throws IOException {
         Path file = dir.resolve("d");
         Path copy = dir.resolve("copy");
         byte[] base = Disks.random(1, 1 << 20);
@@ -435,7 +435,10 @@ class DeltaVolumeTest {
         return open(file, new byte[KILL_BLOCKS * 4096]);
     }
 
-    /** Writes, zeroes and flushes blocks from number {@code args[1]} on for ever and says which are durable. */
+    /**
+     * Writes, zeroes and flushes blocks from number {@code args[1]} on in an endless loop, and prints each flushed
+     * number.
+     */
     static final class Writer {
         private Writer() {}
 
@@ -456,7 +459,7 @@ class DeltaVolumeTest {
     }
 
     @Test
-    void whatWasFlushedSurvivesKill9AndNothingReadsAsGarbage() throws Exception {
+    void flushedWritesSurviveSigkillWithoutCorruption() throws Exception {
         Path file = dir.resolve("disk-0.delta");
         Random random = new Random(System.nanoTime());
         int next = 0;

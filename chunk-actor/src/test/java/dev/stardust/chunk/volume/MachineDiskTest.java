@@ -35,7 +35,7 @@ class MachineDiskTest {
     private static final int SECTOR = 512;
     private static final int SECTORS = 8 * 70;
 
-    /** A disk with its store, and what it is to hold. */
+    /** A disk, its store and its expected content. */
     private static final class Work implements AutoCloseable {
         final Path folder;
         final ChunkStore store;
@@ -78,7 +78,7 @@ class MachineDiskTest {
             }
         }
 
-        /** Freezes the disk and makes chunks of what it was, while it is written to. */
+        /** Freezes the disk and seals the frozen layers into chunks, while writes continue. */
         int seal() throws IOException {
             int layer = disk.freeze();
             byte[] then = bytes.clone();
@@ -104,7 +104,7 @@ class MachineDiskTest {
             return layer;
         }
 
-        /** What was frozen is of no use. */
+        /** Freezes the disk and then undoes the freeze. */
         void thaw() throws IOException {
             int layer = disk.freeze();
             write();
@@ -142,13 +142,13 @@ class MachineDiskTest {
     }
 
     @Property(tries = 40, seed = "1")
-    void whateverBecomesOfItsLayersADiskHoldsWhatWasWritten(@ForAll long seed) throws IOException {
+    void keepsItsContentThroughRandomLayerOperations(@ForAll long seed) throws IOException {
         try (Work work = new Work(seed)) {
             for (int step = 0; step < 40; step++) {
                 switch (work.random.nextInt(10)) {
                     case 0 -> work.disk.freeze();
                     case 1 -> work.disk.rebase(work.seal());
-                    case 2 -> work.seal(); // Whoever wanted that died before it told the disk.
+                    case 2 -> work.seal(); // Simulates a crash between sealing and rebasing.
                     case 3 -> work.reopen();
                     case 4 -> work.thaw();
                     default -> work.write();
@@ -199,7 +199,7 @@ class MachineDiskTest {
     }
 
     @Property(tries = 1, seed = "1")
-    void whatBecameChunksTakesNoFileAnyMore() throws IOException {
+    void rebasingDeletesTheSealedLayers() throws IOException {
         try (Work work = new Work(1)) {
             work.write();
             work.disk.freeze();
@@ -228,7 +228,7 @@ class MachineDiskTest {
     }
 
     @Property(tries = 1, seed = "1")
-    void whatIsWrittenIsNotedAcrossAFreeze() throws IOException {
+    void tracksDirtyBlocksAcrossAFreeze() throws IOException {
         try (Work work = new Work(2)) {
             work.disk.startTracking();
             Disks.write(work.disk, 0, new byte[SECTOR]);
@@ -242,7 +242,7 @@ class MachineDiskTest {
     }
 
     @Property(tries = 1, seed = "1")
-    void whoReadsWhileLayersComeAndGoNoticesNothing() throws Exception {
+    void concurrentReadsAreUnaffectedByLayerChanges() throws Exception {
         try (Work work = new Work(5)) {
             work.write();
             byte[] first = Disks.read(work.disk, 0, SECTOR);
@@ -272,9 +272,9 @@ class MachineDiskTest {
         }
     }
 
-    /** A map that a disk of before has left is nothing to a new one. */
+    /** A new layer must ignore an extent map that an earlier disk left behind. */
     @Property(tries = 1, seed = "1")
-    void aLayerOfTodayLiesOnNoMapOfYesterday() throws IOException {
+    void ignoresAStaleExtentMap() throws IOException {
         try (Work work = new Work(4)) {
             work.write();
             int layer = work.seal();
@@ -292,7 +292,7 @@ class MachineDiskTest {
     }
 
     @Property(tries = 1, seed = "1")
-    void aDiskHasOneWriterAndAllItsLayers() throws IOException {
+    void allowsOneWriterAndRequiresAllLayers() throws IOException {
         try (Work work = new Work(3)) {
             work.write();
             work.disk.freeze();

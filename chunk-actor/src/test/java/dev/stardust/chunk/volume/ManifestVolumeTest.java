@@ -98,7 +98,7 @@ class ManifestVolumeTest {
     }
 
     @Test
-    void aChunkThatWentBadFailsTheReadAndOnlyThat() throws IOException {
+    void aDamagedChunkFailsOnlyTheReadsThatNeedIt() throws IOException {
         Path segment = dir.resolve("segments").resolve("00000000.seg");
         byte[] bytes = Files.readAllBytes(segment);
         bytes[200] ^= 4;
@@ -210,7 +210,7 @@ class ManifestVolumeTest {
     }
 
     @Test
-    void sealingRandomWritesGivesTheDiskBack() throws IOException {
+    void sealingPreservesRandomWrites() throws IOException {
         for (int seed = 0; seed < 10; seed++) {
             Random random = new Random(seed);
             byte[] model = image.clone();

@@ -39,7 +39,7 @@ class SharedVolumeTest {
     @TempDir
     Path dir;
 
-    /** In memory, as a node has it. */
+    /** On an in-memory file system, as on a node. */
     private Path folder;
 
     private ChunkStore store;
@@ -126,7 +126,7 @@ class SharedVolumeTest {
     }
 
     @Test
-    void whatOneReaderMissedTheNextFindsAndBothReadTheImage() throws Exception {
+    void oneReadersMissesBecomeHitsForTheNext() throws Exception {
         disks.use("a", imported.root(), imported.manifest());
         List<Integer> missed = new ArrayList<>();
         try (SharedVolume first = open(missed)) {
@@ -152,7 +152,7 @@ class SharedVolumeTest {
     }
 
     @Test
-    void readersKeepWhatTheyHaveMappedWhenItIsSharedNoMore() throws Exception {
+    void mappingsStayValidAfterTheCacheIsDropped() throws Exception {
         fillAll();
         try (SharedVolume volume = open(new ArrayList<>())) {
             disks.release("a");
@@ -174,7 +174,7 @@ class SharedVolumeTest {
     }
 
     @Test
-    void noMoreMemoryIsTakenThanAllowed() throws Exception {
+    void respectsTheMemoryLimit() throws Exception {
         disks.close();
         disks = new SharedDisks(folder, store, 3 << 20);
         disks.use("a", imported.root(), imported.manifest());
@@ -203,7 +203,10 @@ class SharedVolumeTest {
         assertThrows(IOException.class, this::view);
     }
 
-    /** A process that reads the whole disk and tells how: arguments are segments, extents and folder, or - for none. */
+    /**
+     * Reads the whole disk and prints statistics. Arguments: the segments, the extent map, and the cache directory or
+     * "-".
+     */
     static final class Reader {
         public static void main(String[] args) throws IOException {
             ExtentMap map = ExtentMap.open(Path.of(args[1]));
@@ -222,12 +225,15 @@ class SharedVolumeTest {
             System.out.println("segments " + openSegments());
             System.out.println("content " + Arrays.hashCode(content));
             System.out.println("ready 0");
-            System.in.read(); // The other one is there now.
+            System.in.read(); // The other reader has mapped the disk by now.
             System.out.println("rss " + ofDisk("Rss:"));
             System.out.println("pss " + ofDisk("Pss:"));
         }
 
-        /** What a process has read from disks does not tell of these alone: its own classes may have left the cache. */
+        /**
+         * Counts open segments. The process's disk reads alone prove nothing, because it may also have read its own
+         * classes.
+         */
         private static long openSegments() throws IOException {
             try (Stream<Path> open = Files.list(Path.of("/proc/self/fd"))) {
                 return open.filter(Reader::isSegment).count();
@@ -238,7 +244,7 @@ class SharedVolumeTest {
             try {
                 return Files.readSymbolicLink(descriptor).toString().endsWith(".seg");
             } catch (IOException e) {
-                return false; // Closed meanwhile, which segments are not.
+                return false; // The descriptor was closed meanwhile, so it was not a segment.
             }
         }
 
@@ -249,7 +255,7 @@ class SharedVolumeTest {
                     .sum();
         }
 
-        /** Of the mapping of the shared disk, in KiB. */
+        /** Returns a field of /proc/self/smaps for the shared disk's mapping, in KiB. */
         private static long ofDisk(String field) throws IOException {
             boolean inside = false;
             long sum = 0;
@@ -285,7 +291,7 @@ class SharedVolumeTest {
     }
 
     @Test
-    void aFurtherReaderReadsNothingFromTheDiskAndSharesTheMemory() throws Exception {
+    void aSecondReaderSharesTheMemoryWithoutDiskReads() throws Exception {
         fillAll();
         store.close();
         dropSegmentsFromTheCache();
@@ -300,7 +306,7 @@ class SharedVolumeTest {
             first.say("\n");
             Map<String, Long> memory = told(first, "pss");
             assertTrue(memory.get("rss") * 1024 >= dataBytes(), memory.toString());
-            // This process, which filled it, has only its head mapped.
+            // This process filled the cache, but maps only its header.
             assertTrue(memory.get("pss") <= memory.get("rss") / 2 + 64, memory.toString());
         }
         dropSegmentsFromTheCache();

@@ -73,7 +73,7 @@ class TinyVolumeTest {
     }
 
     @Test
-    void windowsShowInsteadOfTheBaseAlsoAfterReopening() throws IOException {
+    void windowsOverrideTheBaseAlsoAfterReopening() throws IOException {
         byte[] expected = base.clone();
         List<TinyVolume.Window> first = List.of(window(1, 5), window(5, 6), new TinyVolume.Window(2, ChunkId.ZERO));
         List<TinyVolume.Window> second = List.of(window(1, 7));
@@ -103,14 +103,14 @@ class TinyVolumeTest {
     }
 
     @Test
-    void whatACrashHasTornAtTheEndIsCutOffAndWhatIsWholeStays() throws IOException {
+    void truncatesTornEntriesAndKeepsCompleteOnes() throws IOException {
         byte[] expected = base.clone();
         TinyVolume.Window kept = window(1, 5);
         put(expected, kept);
         byte[] whole;
         try (TinyVolume v = open()) {
             v.replace(List.of(kept));
-            // As after a power cut: the header does not tell of the last batch yet.
+            // As after a power failure: the header does not count the last batch yet.
             whole = Files.readAllBytes(file);
         }
         try (TinyVolume v = open()) {
@@ -148,7 +148,7 @@ class TinyVolumeTest {
     }
 
     @Test
-    void isRefusedWhenItIsNoVolumeOrOfANewerVersion() throws IOException {
+    void rejectsANonVolumeOrANewerVersion() throws IOException {
         Path other = Files.write(dir.resolve("other.tiny"), new byte[100]);
         assertThrows(CorruptChunkException.class, () -> TinyVolume.header(other));
         Path shorter = Files.write(dir.resolve("short.tiny"), new byte[10]);

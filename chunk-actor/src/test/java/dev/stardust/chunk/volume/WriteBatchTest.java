@@ -60,7 +60,7 @@ class WriteBatchTest {
     }
 
     @Test
-    void batchesLeaveTheDiskAsItsWritesDid(@TempDir Path folder) throws IOException {
+    void replayingBatchesReproducesTheDisk(@TempDir Path folder) throws IOException {
         Random random = new Random(1);
         byte[] expected = new byte[DISK_BYTES];
         ChunkId head = ChunkId.ZERO;
