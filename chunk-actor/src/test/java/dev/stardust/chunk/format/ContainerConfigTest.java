@@ -92,7 +92,8 @@ class ContainerConfigTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void arbitraryJsonIsAcceptedOrRejectedCleanly(@ForAll("nodes") JsonNode entrypoint, @ForAll("nodes") JsonNode other) {
+    void arbitraryJsonIsAcceptedOrRejectedCleanly(
+            @ForAll("nodes") JsonNode entrypoint, @ForAll("nodes") JsonNode other) {
         JsonNode config = JsonNodeFactory.instance
                 .objectNode()
                 .<com.fasterxml.jackson.databind.node.ObjectNode>set("Entrypoint", entrypoint)

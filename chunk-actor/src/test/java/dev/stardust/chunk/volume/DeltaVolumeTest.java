@@ -42,8 +42,8 @@ class DeltaVolumeTest {
     }
 
     @Property(tries = 30, seed = "1")
-    void behavesLikeAByteArrayUnderRandomOperations(@ForAll long seed, @ForAll @IntRange(min = 1, max = 700) int sectors)
-            throws IOException {
+    void behavesLikeAByteArrayUnderRandomOperations(
+            @ForAll long seed, @ForAll @IntRange(min = 1, max = 700) int sectors) throws IOException {
         Path folder = Files.createTempDirectory("delta");
         Path file = folder.resolve("disk-0.delta");
         byte[] base = Disks.random(seed, sectors * 512);
