@@ -7,11 +7,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
-/** Our part of the user's cache: whatever is there can be made again. */
+/**
+ * Stardust's directory in the user's cache. It holds downloaded packages and built images, all of which can be
+ * recreated.
+ */
 public final class BuildCache {
     private BuildCache() {}
 
-    /** Where it is. */
+    /** Returns {@code $XDG_CACHE_HOME/stardust}, by default {@code ~/.cache/stardust}. */
     public static Path folder() {
         ProcessContext context = ProcessContext.current();
         String cache = context.environment().getOrDefault("XDG_CACHE_HOME", "");
@@ -21,24 +24,24 @@ public final class BuildCache {
         return base.resolve("stardust");
     }
 
-    /** Makes a file. */
+    /** Creates a file for the cache. */
     @FunctionalInterface
     interface Maker {
-        /** Makes {@code file}, which is not there; {@code work} is an empty folder that goes afterwards. */
+        /** Creates {@code file}. {@code work} is an empty directory that is deleted afterwards. */
         void make(Path file, Path work) throws IOException;
     }
 
-    /** A new folder beside what is cached, for {@link #remove} afterwards. */
+    /** Creates a temporary directory in the cache. The caller removes it. */
     public static Path newFolder() throws IOException {
         return Files.createTempDirectory(Files.createDirectories(folder()), "build-");
     }
 
-    /** Removes a folder with all that is in it. */
+    /** Removes a directory with its contents. */
     public static void remove(Path work) throws IOException {
         TemporaryDirectory.remove(work);
     }
 
-    /** The file of that name; it is made unless it is there, and is there whole or not at all. */
+    /** Returns the cached file, creating it atomically if it is missing. */
     static Path file(String name, Maker maker) throws IOException {
         Path file = folder().resolve(name);
         if (Files.exists(file)) {

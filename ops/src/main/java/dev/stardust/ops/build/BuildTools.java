@@ -5,16 +5,16 @@ import dev.stardust.chunk.file.Tool;
 import java.io.IOException;
 import java.util.List;
 
-/** The programs that images are built by, looked for before anything is begun. */
+/** Checks that the external programs for building an image are installed, before the build starts. */
 final class BuildTools {
     private static final String PURPOSE = "to build an image";
 
     private BuildTools() {}
 
     /**
-     * Looks for what makes a disk of a tree of files.
+     * Checks for the programs that turn a file tree into a disk image.
      *
-     * @throws IOException that names the package of what is missing
+     * @throws IOException naming the package to install
      */
     static void requireDiskMakers() throws IOException {
         Tool.run("e2fsprogs", PURPOSE, List.of(Tool.ofSystem("mke2fs"), "-V"));
@@ -24,7 +24,7 @@ final class BuildTools {
         }
     }
 
-    /** Looks for what makes a tree of Debian's packages, and a disk of it. */
+    /** Checks for the programs that build a Debian disk image. */
     static void requireDebianMakers() throws IOException {
         Tool.run("mmdebstrap", PURPOSE, List.of("mmdebstrap", "--version"));
         requireDiskMakers();

@@ -19,7 +19,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 
-/** A root filesystem of few MiB that is Debian's static busybox and the little that it needs to be a system. */
+/** Builds a root file system of a few MiB from Debian's static BusyBox and a minimal {@code /etc}. */
 public final class BusyboxImage {
     private static final String PACKAGE = "busybox-static";
     private static final Path INSTALLED = Path.of("/bin/busybox");
@@ -53,11 +53,11 @@ public final class BusyboxImage {
     private BusyboxImage() {}
 
     /**
-     * Makes the image.
+     * Builds the image.
      *
-     * @param work an empty folder that takes it and what is in between
-     * @param sizeBytes size of the disk
-     * @return the image, an ext4 of a whole disk
+     * @param work an empty directory for the image and intermediate files
+     * @param sizeBytes the size of the disk
+     * @return the image file, an unpartitioned ext4 disk
      */
     public static Path make(Path work, long sizeBytes) throws IOException {
         BuildTools.requireDiskMakers();
@@ -95,7 +95,7 @@ public final class BusyboxImage {
         };
     }
 
-    /** The one that is installed, if it needs no libraries, else the package's. */
+    /** Returns the host's BusyBox if it is statically linked, else the one from the Debian package. */
     private static Path busybox(Path work) throws IOException {
         if (Files.isReadable(INSTALLED) && isStatic(Files.readAllBytes(INSTALLED))) {
             return INSTALLED;
@@ -127,7 +127,7 @@ public final class BusyboxImage {
         return true;
     }
 
-    /** The paths that its applets are to be found at, such as {@code sbin/init}. */
+    /** Returns the paths of the BusyBox applets, such as {@code sbin/init}. */
     private static Set<String> applets(Path busybox) throws IOException {
         Set<String> applets = new TreeSet<>();
         String said = Tool.run(PACKAGE, "to list its applets", List.of(busybox.toString(), "--list-full"));
@@ -138,7 +138,7 @@ public final class BusyboxImage {
             }
         }
         if (!applets.contains("bin/sh")) {
-            throw new IOException(busybox + " has no shell in it: install the package " + PACKAGE);
+            throw new IOException(busybox + " does not include a shell: install the package " + PACKAGE);
         }
         return applets;
     }

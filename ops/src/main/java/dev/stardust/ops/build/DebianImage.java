@@ -13,34 +13,34 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * A Debian root filesystem, an ext4 of a whole disk made by mmdebstrap, kept in the user's cache.
+ * Builds a Debian root file system with mmdebstrap, as an unpartitioned ext4 disk, and keeps it in the user's cache.
  *
- * @param suite for example bookworm
- * @param packages what is installed beside Debian's smallest set
- * @param sizeBytes size of the disk; what is not written to is a hole
+ * @param suite the Debian release, for example bookworm
+ * @param packages the packages to install in addition to the minimal base system
+ * @param sizeBytes the size of the disk; the file is sparse
  */
 public record DebianImage(String suite, List<String> packages, long sizeBytes) {
-    /** What is installed when nobody says otherwise: for networks, for processes, for HTTPS. */
+    /** The default packages: network tools, process tools and CA certificates. */
     public static final List<String> USUAL_PACKAGES = List.of("iproute2", "procps", "ca-certificates");
 
-    /** The suite that is installed when nobody says otherwise. */
+    /** The default Debian release. */
     public static final String USUAL_SUITE = "bookworm";
 
-    /** A date for all that gets one, so that the same packages give the same files: 2024-01-01. */
+    /** A fixed timestamp (2024-01-01) that makes builds reproducible. */
     private static final String EPOCH_S = "1704067200";
 
-    /** The host's own name and name servers do not belong into an image. */
+    /** Removes the build host's name, name servers and machine id from the image. */
     private static final String CLEAN =
             "rm -f \"$1/etc/resolv.conf\"; echo debian > \"$1/etc/hostname\"; : > \"$1/etc/machine-id\"";
 
     public DebianImage {
         packages = List.copyOf(packages);
         if (!suite.matches("[a-z][a-z0-9.-]{0,39}")) {
-            throw new IllegalArgumentException("a suite of Debian is named like bookworm, not '" + suite + "'");
+            throw new IllegalArgumentException("'" + suite + "' is not a valid Debian release name, such as bookworm");
         }
         for (String name : packages) {
             if (!name.matches("[a-z0-9][a-z0-9.+-]{0,99}")) {
-                throw new IllegalArgumentException("a package of Debian is named like iproute2, not '" + name + "'");
+                throw new IllegalArgumentException("'" + name + "' is not a valid Debian package name, such as iproute2");
             }
         }
     }
@@ -54,27 +54,27 @@ public record DebianImage(String suite, List<String> packages, long sizeBytes) {
         return "debian-" + suite + "-" + uuid().toString().substring(0, 8) + ".ext4";
     }
 
-    /** Follows from what it is, so that it is the same each time it is made. */
+    /** Derives the file system UUID from the parameters, so that builds are reproducible. */
     private UUID uuid() {
         String what = "stardust debian " + suite + " " + packages + " " + sizeBytes;
         return UUID.nameUUIDFromBytes(what.getBytes(StandardCharsets.UTF_8));
     }
 
     /**
-     * Looks for the programs that it is made by.
+     * Checks that the build tools are installed.
      *
-     * @throws IOException that names the package of what is missing
+     * @throws IOException naming the package to install
      */
     public static void requireTools() throws IOException {
         BuildTools.requireDebianMakers();
     }
 
-    /** Makes the image unless it is there; 20 to 60 s the first time. */
+    /** Returns the cached image, building it first if needed. A build takes 20 to 60 s. */
     public Path make() throws IOException {
         return BuildCache.file(name(), (file, work) -> {
             requireTools();
             Path tar = work.resolve("root.tar");
-            Tool.run("mmdebstrap", "to make a Debian root filesystem", bootstrap(tar));
+            Tool.run("mmdebstrap", "to build a Debian root file system", bootstrap(tar));
             Files.createFile(file);
             ArchiveImage.make(tar, file, work, new Ext4.Shape(sizeBytes, uuid()));
         });

@@ -12,7 +12,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Debian packages, downloaded and unpacked, never installed. */
+/** Downloads and unpacks Debian packages with apt, without installing them. */
 public final class DebianPackages {
     /** The package that depends on the newest kernel for virtual machines. */
     private static final String CLOUD_KERNEL = "linux-image-cloud-amd64";
@@ -30,7 +30,7 @@ public final class DebianPackages {
         return ask(KERNEL, CLOUD_KERNEL, "depends");
     }
 
-    /** The name of the package that has the newest kernel for machines of any kind. */
+    /** The name of the package with the latest generic kernel, which has all drivers. */
     public String newestKernelWithAllDrivers() throws IOException {
         return ask(WHOLE_KERNEL, KERNEL_FOR_ALL, "depends");
     }
@@ -40,7 +40,7 @@ public final class DebianPackages {
         return ask(CANDIDATE, name, "policy");
     }
 
-    /** That version of a package, downloaded unless it was before. */
+    /** Returns the package file, downloading it unless it is cached. */
     Path download(String name, String version) throws IOException {
         String file = name + "_" + version.replaceAll("[^A-Za-z0-9.+~-]", ".") + ".deb";
         return BuildCache.file("packages/" + file, (deb, work) -> {
@@ -49,7 +49,7 @@ public final class DebianPackages {
         });
     }
 
-    /** Unpacks that version of a package into a folder, which is made. */
+    /** Unpacks a version of a package into a directory, which is created. */
     public void unpack(String name, String version, Path folder) throws IOException {
         try (TemporaryDirectory temporary =
                 TemporaryDirectory.in(folder.toAbsolutePath().getParent(), "deb-")) {
@@ -63,7 +63,7 @@ public final class DebianPackages {
     }
 
     private static void download(String name, String version, Path into) throws IOException {
-        // apt-get downloads into the folder that it runs in; as root it would ask for one that its own user can write.
+        // apt-get downloads into the working directory. As root it would drop to the user _apt, who cannot write there.
         String download = "cd \"$1\" && apt-get -qq -o APT::Sandbox::User=root download \"$2\"";
         Tool.run(
                 APT,
@@ -72,8 +72,8 @@ public final class DebianPackages {
     }
 
     private String ask(Pattern pattern, String name, String question) throws IOException {
-        // Container images keep no such index, and apt then takes seconds for each question. It renews one that is
-        // outdated.
+        // Container images disable apt's index cache, which makes each query take seconds. apt refreshes this one as
+        // needed.
         Path index = Files.createDirectories(BuildCache.folder()).resolve("apt-index.bin");
         List<String> query = List.of("apt-cache", "-o", "Dir::Cache::pkgcache=" + index, question, name);
         String purpose = "to find the package " + name;
@@ -83,9 +83,7 @@ public final class DebianPackages {
             Tool.run(APT, purpose, List.of("apt-get", "-qq", "update"));
             answer = first(pattern, Tool.run(APT, purpose, query));
         }
-        return answer.orElseThrow(() -> new IOException("apt knows no package " + name
-                + "; run: sudo apt-get update (it needs Debian's repositories for amd64, which other distributions' hosts"
-                + " have not)"));
+        return answer.orElseThrow(() -> new IOException("apt cannot find the package " + name + ": run 'sudo apt-get update'. This requires Debian's amd64 repositories, which other" + " distributions do not have"));
     }
 
     /** The version that {@code apt-cache policy} would install. */
@@ -93,7 +91,7 @@ public final class DebianPackages {
         return first(CANDIDATE, policy);
     }
 
-    /** The kernel's package in what {@code apt-cache depends} says. */
+    /** Extracts the kernel package from the output of {@code apt-cache depends}. */
     static Optional<String> kernel(String depends) {
         return first(KERNEL, depends);
     }
@@ -103,12 +101,12 @@ public final class DebianPackages {
         return m.find() ? Optional.of(m.group(1)) : Optional.empty();
     }
 
-    /** The one thing in a folder. */
+    /** Returns the only entry of a directory, and fails if there is not exactly one. */
     public static Path only(Path folder) throws IOException {
         try (Stream<Path> list = Files.list(folder)) {
             List<Path> all = list.toList();
             if (all.size() != 1) {
-                throw new IOException(folder + " should have one file, but has " + all);
+                throw new IOException("expected exactly one file in " + folder + ", but found " + all);
             }
             return all.get(0);
         }

@@ -1,2 +1,4 @@
-/** Images of Debian and busybox, made on this machine. */
+/**
+ * Builds Debian and BusyBox disk images and downloads Debian kernels, for {@code stardust image build} and the demo.
+ */
 package dev.stardust.ops.build;

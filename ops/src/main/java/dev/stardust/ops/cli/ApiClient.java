@@ -27,12 +27,15 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocketFactory;
 
-/** Talks to a node's HTTP API. {@code HttpURLConnection} because {@code java.net.http} costs 650 ms more to load. */
+/**
+ * Client for a node's HTTP API. It uses {@code HttpURLConnection} because {@code java.net.http} takes 650 ms longer to
+ * load.
+ */
 public final class ApiClient {
     static final ObjectMapper JSON = Api.JSON;
-    /** After a request with a body, the JDK does not hand out that of a 401. */
+    /** Fallback message: the JDK does not expose the body of a 401 response to a request that had a body. */
     private static final String WRONG_TOKEN =
-            "wrong or missing API token: give the node's token file with --token-file or STARDUST_TOKEN_FILE";
+            "wrong or missing API token: pass the node's token file with --token-file or" + " STARDUST_TOKEN_FILE";
 
     /** Other codes come from caching proxies. */
     private static final Pattern WARNING = Pattern.compile("299 - \"([^\"]*)\"");
@@ -51,20 +54,20 @@ public final class ApiClient {
     private final Proxies proxies;
     private final Consumer<String> warnings;
 
-    /** Whether the node has answered with bytes as they are, and so takes them too. */
+    /** Set once the node has sent a binary response, which shows that it also accepts binary requests. */
     private volatile boolean takesPlain;
 
     /**
-     * A client of one node.
+     * Creates a client without TLS.
      *
-     * @param address host:port
+     * @param address the node's host:port
      * @param token the API token, empty for none
      */
     public ApiClient(String address, String token) {
         this(address, token, null);
     }
 
-    /** One that speaks TLS to a node that this believes; plain text for null. */
+    /** Creates a client that verifies the node with {@code tls}, or uses plain HTTP if {@code tls} is null. */
     public ApiClient(String address, String token, SSLContext tls) {
         this(address, token, tls, Proxies.NONE, warning -> {});
     }
@@ -88,21 +91,21 @@ public final class ApiClient {
     }
 
     /**
-     * Asks for an operation that ends with its answer.
+     * Calls a synchronous operation and returns its response.
      *
-     * @param body what it takes, null for nothing
-     * @param words what fills the braces of its path, in order
+     * @param body the request body, or null
+     * @param words the values of the path parameters, in order
      */
     public <Q, A> A ask(Operation<Q, A> operation, Q body, String... words) {
         return askWith("", operation, body, words);
     }
 
-    /** The same, with what follows the question mark. */
+    /** Like {@link #ask}, with a query string. */
     public <Q, A> A askWith(String query, Operation<Q, A> operation, Q body, String... words) {
         return read(tree(operation, body, query, words), operation.answer());
     }
 
-    /** What is answered, as it comes; of a long one, its job. */
+    /** Returns the raw JSON response. For a long-running operation, the response identifies the job. */
     <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
         String path = operation.path();
         for (String word : words) {
@@ -131,11 +134,11 @@ public final class ApiClient {
         try {
             return answer.joined(operation.answer());
         } catch (IOException e) {
-            throw new CliException(CliException.INTERNAL, "the node's answer is not understood: " + e.getMessage());
+            throw new CliException(CliException.INTERNAL, "cannot parse the node's response: " + e.getMessage());
         }
     }
 
-    /** How many bytes may go with a request: more where they go as they are, which older nodes do not know. */
+    /** The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support. */
     int mostBytes() {
         return takesPlain ? PLAIN_BYTES : JSON_BYTES;
     }
@@ -144,7 +147,7 @@ public final class ApiClient {
         try {
             return JSON.treeToValue(answer, type);
         } catch (IOException e) {
-            throw new CliException(CliException.INTERNAL, "the node's answer is not understood: " + e.getMessage());
+            throw new CliException(CliException.INTERNAL, "cannot parse the node's response: " + e.getMessage());
         }
     }
 
@@ -195,11 +198,11 @@ public final class ApiClient {
         try {
             return JSON.readTree(body.length == 0 ? "{}".getBytes(StandardCharsets.UTF_8) : body);
         } catch (IOException e) {
-            throw new CliException(CliException.INTERNAL, "the node's answer is no JSON: " + e.getMessage());
+            throw new CliException(CliException.INTERNAL, "the node's response is not valid JSON: " + e.getMessage());
         }
     }
 
-    /** What is answered, with the rest of it if the answer is of bytes as they are. */
+    /** Sends one request. Returns the response body and, for a binary response, the JSON fields from its header. */
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
         try {
             URI url = URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path);
@@ -230,8 +233,7 @@ public final class ApiClient {
         } catch (ConnectException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "no node answers at " + address
-                            + ": start one with 'stardust node start', or name another with --node",
+                    "no node answers at " + address + ": start one with 'stardust node start', or choose another with --node",
                     e);
         } catch (ConnectionSetupException e) {
             throw new CliException(
@@ -239,19 +241,17 @@ public final class ApiClient {
         } catch (SSLException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "the node at " + address
-                            + " speaks no TLS, or is of another cluster than the authority that is known here: "
-                            + e.getMessage(),
+                    "the TLS handshake with the node at " + address + " failed (" + e.getMessage() + "): the node does not use TLS, or the authority.pem next to your token file belongs to" + " another cluster",
                     e);
         } catch (UnknownHostException e) {
-            throw new CliException(CliException.REFUSED, "the host of " + address + " is unknown: check --node");
+            throw new CliException(CliException.REFUSED, "cannot resolve the host name in " + address + ": check --node");
         } catch (SocketTimeoutException e) {
             throw new CliException(
-                    CliException.TIMEOUT, "the node at " + address + " did not answer in time: look at its log", e);
+                    CliException.TIMEOUT, "the node at " + address + " did not respond in time: check its log", e);
         } catch (IOException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "the node at " + address + " broke off: " + e.getMessage() + "; try again",
+                    "lost the connection to the node at " + address + ": " + e.getMessage() + "; try again",
                     e);
         }
     }
@@ -260,7 +260,7 @@ public final class ApiClient {
             throws IOException {
         if (sockets != null && http instanceof HttpsURLConnection https) {
             https.setSSLSocketFactory(sockets);
-            https.setHostnameVerifier((name, session) -> true); // The authority signs for its own nodes alone.
+            https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
         }
         http.setConnectTimeout(CONNECT_TIMEOUT_MS);
         http.setReadTimeout(READ_TIMEOUT_MS);
@@ -307,7 +307,7 @@ public final class ApiClient {
                         error.get("message").asText());
             }
         } catch (IOException e) {
-            // Not our error form: fall through to the status.
+            // Not a Stardust error body, so report the HTTP status.
         }
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
             return new CliException(CliException.REFUSED, WRONG_TOKEN);

@@ -10,9 +10,9 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
 /**
- * A command that asks the node one thing and prints the answer.
+ * Base class for commands that get one result, usually from a node, and print it in the chosen output format.
  *
- * @param <A> the answer
+ * @param <A> the type of the result
  */
 abstract class AskCommand<A> implements Callable<Integer> {
     @Mixin
@@ -33,12 +33,12 @@ abstract class AskCommand<A> implements Callable<Integer> {
         return loop.collect(names, action);
     }
 
-    /** The answer if it takes no node; else null. */
+    /** Returns the result if it can be computed without a node, else null. */
     A askHere() throws IOException {
         return null;
     }
 
-    /** Prints the answer for people. */
+    /** Prints the result in the default, human-readable format. */
     abstract void show(PrintWriter out, A answer);
 
     @Override

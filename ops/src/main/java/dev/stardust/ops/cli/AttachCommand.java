@@ -14,18 +14,16 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "attach",
         mixinStandardHelpOptions = true,
-        description = {
-            "Shows what the command writes that a VM is there for, and hands it what is written here.",
-            "At a terminal Ctrl-P Ctrl-Q leaves; the VM goes on. Exit codes as with exec."
-        })
+        description = {"Attach to the input and output of a VM's main command.", "On a terminal, press Ctrl-P Ctrl-Q to detach; the VM keeps running. The exit codes are"
++ " those of 'stardust exec'."}, footer = "stardust attach web")
 final class AttachCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Option(names = "--no-stdin", description = "only look on")
+    @Option(names = "--no-stdin", description = "Do not forward standard input; only show the output.")
     private boolean lookOn;
 
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
     @Spec

@@ -9,15 +9,15 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "balloon",
         mixinStandardHelpOptions = true,
-        description = "Asks a VM's guest to give memory back to the host; 'inspect' shows how much it gave.")
+        description = {"Reclaim memory from a running VM through its balloon device.", "The guest decides how much it releases; 'stardust inspect' shows the amount."}, footer = "stardust balloon web 64MiB")
 final class BalloonCommand extends AskCommand<Ballooned> {
-    @Parameters(index = "0", paramLabel = "VM")
+    @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
     @Parameters(
             index = "1",
             paramLabel = "SIZE",
-            description = "how much it is to give in all, e.g. 64MiB; 0MiB for none")
+            description = "Total amount of memory to reclaim from the guest, such as 64MiB. 0MiB gives all of it back" + " to the guest.")
     private String size;
 
     @Override
@@ -27,6 +27,6 @@ final class BalloonCommand extends AskCommand<Ballooned> {
 
     @Override
     void show(PrintWriter out, Ballooned answer) {
-        out.printf("%s is asked to give %d MiB%n", vm, answer.targetMib());
+        out.printf("asked %s to release %d MiB of memory%n", vm, answer.targetMib());
     }
 }

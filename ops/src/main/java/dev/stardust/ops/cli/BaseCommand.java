@@ -10,10 +10,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "base",
         mixinStandardHelpOptions = true,
-        description = "Lists the bases that VMs can start from (made by 'run --save-base').",
+        description = {"Manage bases: saved templates of running VMs.", "Create a base with 'stardust run --save-base', and start VMs from it with 'stardust run"
++ " --from'."}, footer = "stardust base ls",
         subcommands = {BaseCommand.Ls.class, BaseCommand.Remove.class})
 final class BaseCommand {
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "Lists the bases.")
+    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List bases.", footer = "stardust base ls")
     static final class Ls extends AskCommand<Base[]> {
         @Override
         Base[] ask(ApiClient client) {
@@ -33,9 +34,9 @@ final class BaseCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = "Removes a base; VMs that were started from it go on.")
+            description = {"Remove a base.", "VMs that were started from it keep running."}, footer = "stardust base rm warm")
     static final class Remove extends AskCommand<Named> {
-        @Parameters(paramLabel = "BASE")
+        @Parameters(paramLabel = "BASE", description = "Name of the base.")
         private String base;
 
         @Override

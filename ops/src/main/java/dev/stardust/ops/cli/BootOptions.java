@@ -4,37 +4,36 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import picocli.CommandLine.Option;
 
-/** How an image that is imported is to start; the node checks the values. */
+/** Options that define how an imported image boots. The node validates the values. */
 final class BootOptions {
     @Option(
             names = "--boot",
             description =
-                    "it is to start: with its own kernel, else the default one; without this, images with a kernel"
-                            + " and initrd of their own and images of containers do")
+                    "Make the image bootable, with its own kernel or else the default kernel. Without this" + " option, only container images and disks that contain a kernel and an initrd are bootable.")
     private boolean boot;
 
-    @Option(names = "--no-boot", description = "it is a disk and no more")
+    @Option(names = "--no-boot", description = "Import the image as a data disk that cannot be booted.")
     private boolean noBoot;
 
-    @Option(names = "--kernel", paramLabel = "NAME", description = "start it with this kernel ('stardust kernel ls')")
+    @Option(names = "--kernel", paramLabel = "NAME", description = "Boot the image with this kernel from 'stardust kernel ls' (default: the image's own" + " kernel, else the default kernel).")
     private String kernel;
 
     @Option(
             names = "--root",
             paramLabel = "DEV",
-            description = "where its root filesystem is: /dev/vda1, UUID=..., PARTUUID=... (default: looked for)")
+            description = "Set the root device, such as /dev/vda1, UUID=... or PARTUUID=... (default: detected).")
     private String root;
 
     @Option(
             names = "--root-type",
             paramLabel = "TYPE",
-            description = "the root filesystem's type (default: looked for, else ext4)")
+            description = "Set the type of the root file system (default: detected, else ext4).")
     private String rootType;
 
     @Option(
             names = "--init",
             paramLabel = "PATH",
-            description = "its first process: 'agent' or a path in it (default: /sbin/init if it has one, else agent)")
+            description = "Set the init process: a path in the image, or 'agent' for the Stardust guest agent" + " (default: /sbin/init if the image has it, else agent).")
     private String init;
 
     /** Whether any of them was given. */
@@ -42,10 +41,10 @@ final class BootOptions {
         return boot || noBoot || kernel != null || root != null || rootType != null || init != null;
     }
 
-    /** The same for the node. */
+    /** Returns the options as the {@code boot} object of an API request. */
     Map<String, Object> json() {
         if (noBoot && (boot || kernel != null || root != null || rootType != null || init != null)) {
-            throw new CliException(CliException.USAGE, "--no-boot goes with no other option about how it starts");
+            throw new CliException(CliException.USAGE, "--no-boot cannot be combined with --boot, --kernel, --root, --root-type or --init");
         }
         Map<String, Object> json = new LinkedHashMap<>();
         json.put("mode", noBoot ? "none" : boot ? "wanted" : "auto");

@@ -5,11 +5,14 @@ import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How an image starts, for people; texts of it may come from a hostile image. */
+/** Formats an image's boot configuration. The strings come from the image, so control characters are removed. */
 final class BootText {
     private BootText() {}
 
-    /** In a few words: {@code debian-cloud, agent}, {@code own 6.1.0-18 + /sbin/init}; a dash for a disk and no more. */
+    /**
+     * Returns a summary such as {@code debian-cloud, agent} or {@code own 6.1.0-18 + /sbin/init}, or a dash for a data
+     * disk.
+     */
     static String of(JsonNode boot) {
         if (!boot.isObject()) {
             return "-";
@@ -23,10 +26,10 @@ final class BootText {
         return boot.hasNonNull("kernel") ? text(boot, "kernel") : "default";
     }
 
-    /** All of it. */
+    /** Prints the full boot configuration. */
     static void show(PrintWriter out, JsonNode boot) {
         if (!boot.isObject()) {
-            out.println("boot        -  (a disk and no more)");
+            out.println("boot        -  (data disk, not bootable)");
             return;
         }
         JsonNode own = boot.path("own");
@@ -34,7 +37,7 @@ final class BootText {
             row(out, "kernel", "its own " + text(own, "version") + ", " + size(own.path("image")));
             row(out, "initrd", "its own, " + size(own.path("initrd")));
         } else {
-            row(out, "kernel", boot.hasNonNull("kernel") ? kernel(boot) : "the cluster's default one");
+            row(out, "kernel", boot.hasNonNull("kernel") ? kernel(boot) : "the cluster's default kernel");
         }
         row(out, "root", text(boot, "root") + " (" + text(boot, "rootType") + ")");
         row(out, "init", text(boot, "init"));

@@ -19,10 +19,10 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "bundle",
         mixinStandardHelpOptions = true,
-        description = "Looks at files of 'stardust pack', and makes keys to sign them with. It takes no node.",
+        description = {"Inspect and verify bundles, and create signing keys.", "A bundle is a .smolmachine file written by 'stardust pack'. These commands need no node."}, footer = "stardust bundle inspect web.smolmachine",
         subcommands = {BundleCommand.Inspect.class, BundleCommand.Verify.class, BundleCommand.Keygen.class})
 final class BundleCommand {
-    /** A command that reads one. */
+    /** Base class for commands that open a bundle, decrypt it and look up its signer. */
     abstract static class Reading implements Callable<Integer> {
         @Mixin
         private PasswordOption password;
@@ -31,10 +31,10 @@ final class BundleCommand {
                 names = "--signers",
                 paramLabel = "FILE",
                 description =
-                        "whom you trust: lines of .pub files (default: trusted-signers in the node's data folder)")
+                        "Read the trusted public keys from this file, one line of a .pub file per key (default:" + " trusted-signers in the data directory).")
         private Path signers;
 
-        @Parameters(paramLabel = "FILE", description = "its path, or its address on a web server")
+        @Parameters(paramLabel = "FILE", description = "Path or URL of the bundle.")
         private String file;
 
         @Spec
@@ -60,16 +60,16 @@ final class BundleCommand {
         static String words(BundleFile bundle, Signer signer) {
             return !bundle.isSigned()
                     ? "nobody"
-                    : signer == null ? bundle.signer() + ", who is not known here" : signer.name();
+                    : signer == null ? bundle.signer() + " (not a trusted key)" : signer.name();
         }
     }
 
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Shows what VM is in a file, and who signed it.")
+            description = "Show the VM in a bundle and who signed it.", footer = "stardust bundle inspect web.smolmachine")
     static final class Inspect extends Reading {
-        @Option(names = "--json", description = "its whole configuration")
+        @Option(names = "--json", description = "Print the VM's full configuration as JSON.")
         private boolean json;
 
         @Override
@@ -80,8 +80,7 @@ final class BundleCommand {
                 return 0;
             }
             out.println("vm          " + packed.name());
-            out.println("packed as   " + (packed.hasMemory() ? "memory and disks" : "disks alone") + " of "
-                    + Printable.of(packed.made()));
+            out.println("packed as   " + (packed.hasMemory() ? "memory and disks" : "disks only") + " at " + Printable.of(packed.made()));
             out.println("machine     " + packed.size());
             out.println("secrets     "
                     + (packed.secrets().isEmpty() ? "none" : Printable.of(String.join(", ", packed.secrets()))));
@@ -99,14 +98,15 @@ final class BundleCommand {
     @Command(
             name = "verify",
             mixinStandardHelpOptions = true,
-            description = "Reads all of a file; 0 if it is whole and signed by somebody whom you trust, else 6.")
+            description = {"Check a bundle's integrity and signature.", "Reads the whole file. Exits with code 0 if it is intact and signed by a trusted key, else"
++ " with code 6."}, footer = "stardust bundle verify --signers release.key.pub web.smolmachine")
     static final class Verify extends Reading {
         @Override
         int read(BundleFile bundle, BundleContents contents, Signer signer, PrintWriter out) throws IOException {
             try (ByteProgress bar = ByteProgress.of("reading " + bundle)) {
                 contents.verify(bar::to);
             }
-            out.println(bundle + ": whole, signed by " + words(bundle, signer));
+            out.println(bundle + ": intact, signed by " + words(bundle, signer));
             return signer == null ? CliException.REFUSED : 0;
         }
     }
@@ -114,15 +114,15 @@ final class BundleCommand {
     @Command(
             name = "keygen",
             mixinStandardHelpOptions = true,
-            description = "Makes a key to sign with, for you alone, and FILE.pub for those who are to trust you.")
+            description = {"Create a key pair for signing bundles.", "Keep FILE private. Give FILE.pub to everyone who should trust your bundles."}, footer = "stardust bundle keygen --name release release.key")
     static final class Keygen implements Callable<Integer> {
         @Option(
                 names = "--name",
                 paramLabel = "NAME",
-                description = "what others are to call you (default: the file's)")
+                description = "Set the signer name that others see (default: the file name).")
         private String name;
 
-        @Parameters(paramLabel = "FILE")
+        @Parameters(paramLabel = "FILE", description = "Private key file to create.")
         private Path file;
 
         @Spec

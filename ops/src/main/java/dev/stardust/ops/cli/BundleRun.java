@@ -14,7 +14,7 @@ import java.util.function.Function;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** A bundle that is given to a node, and whose signer is told before anything comes of it. */
+/** Hands a bundle (.smolmachine file) to a node to run or import. The signer is printed before the bundle is used. */
 final class BundleRun {
     static final String SUFFIX = ".smolmachine";
 
@@ -23,29 +23,29 @@ final class BundleRun {
 
     @Option(
             names = "--trusted-only",
-            description = "refuse a .smolmachine file that nobody signed whom the node trusts")
+            description = "Reject a bundle unless it is signed by a key in the node's trusted-signers file.")
     private boolean trustedOnly;
 
-    // Of the file, once it was looked at.
+    // Set once the file has been opened.
     private String shown;
     private String key;
 
     private int seenRunning;
 
-    /** Whether that names one; an address may have a query behind it. */
+    /** Whether the argument names a bundle. A URL may end in a query string. */
     static boolean isNamedBy(String word) {
         return word.endsWith(SUFFIX) || (word.contains(SUFFIX + "?") && BundleFile.isOnWeb(word));
     }
 
-    /** Refuses these where no file is started: whoever gives them relies on them. */
+    /** Rejects the bundle options when no bundle is run. Ignoring them would give a false sense of security. */
     void requireNone() {
         if (trustedOnly || password.given()) {
             throw new CliException(
-                    CliException.USAGE, "--trusted-only and --password-file are for a " + SUFFIX + " file that is run");
+                    CliException.USAGE, "--trusted-only and --password-file apply only when you run a " + SUFFIX + " bundle");
         }
     }
 
-    /** Starts its VM; what is not asked for is as it was packed. */
+    /** Starts the bundle's VM. Settings that {@code vm} does not override stay as they were packed. */
     Plan run(ApiClient client, String file, Map<String, Object> vm, Map<String, String> secrets) {
         return given(
                 client,
@@ -64,14 +64,14 @@ final class BundleRun {
                         this::tellEarly)));
     }
 
-    /** The first such plan may be the job's last word. */
+    /** Reports on the second poll that shows a running VM, because the first may already be the final result. */
     private void tellEarly(Plan soFar) {
         if (soFar.vms() != null && ++seenRunning == 2) {
-            CliContext.current().err().println("stardust: its VM runs; the rest of " + shown + " is still being read");
+            CliContext.current().err().println("stardust: the VM is running; the rest of " + shown + " is still loading");
         }
     }
 
-    /** Keeps it as a snapshot; gives that one's name. */
+    /** Imports the bundle as a snapshot and returns the snapshot's name. */
     String keep(ApiClient client, String file, String name, Map<String, String> secrets) {
         return given(client, file, (at, checked) -> Jobs.run(
                         client,
@@ -89,7 +89,7 @@ final class BundleRun {
             tell(shown, checked);
             return use.apply(at, checked);
         };
-        // A node checks all of it anyway; to do so here first pays only where the file is to be sent.
+        // The node verifies the bundle anyway. A local check pays off only if the file must be uploaded.
         Optional<String> there = !BundleFile.isOnWeb(file)
                         && BundleFile.seemsPlain(CliContext.current().path(file))
                 ? Upload.inPlace(client, CliContext.current().path(file))
@@ -104,7 +104,7 @@ final class BundleRun {
                 : Upload.to(client, CliContext.current().path(file), null, ask);
     }
 
-    /** What is wrong with a file is found before anything is done for it; its password is asked for once. */
+    /** Opens the bundle locally, to detect errors early and to ask for its password only once. */
     void look(String file) {
         if (shown != null) {
             return;
@@ -130,9 +130,9 @@ final class BundleRun {
 
     private static void tell(String file, Checked checked) {
         String by = checked.signer() == null
-                ? "nobody signed it: anybody may have made or changed it"
+                ? "not signed, so anyone could have created or modified it"
                 : checked.known() == null
-                        ? "signed by " + checked.signer() + ", whom the node does not know"
+                        ? "signed by " + checked.signer() + ", a key that the node does not trust"
                         : "signed by " + Printable.of(checked.known());
         CliContext.current().err().println("stardust: " + file + ": " + by);
         checked.notes()

@@ -4,7 +4,7 @@ import me.tongfei.progressbar.ProgressBar;
 import me.tongfei.progressbar.ProgressBarBuilder;
 import me.tongfei.progressbar.ProgressBarStyle;
 
-/** A progress bar in bytes, shown on a terminal from when something is known to be done. */
+/** A progress bar that counts bytes. It appears only on a terminal, and only once there is progress to show. */
 final class ByteProgress implements AutoCloseable {
     private final String label;
     private final boolean shown = Terminal.interactive();
@@ -18,7 +18,7 @@ final class ByteProgress implements AutoCloseable {
         return new ByteProgress(label);
     }
 
-    /** So many bytes are done; the total is 0 while it is not known. */
+    /** Updates the bar. {@code totalBytes} is 0 while the total is unknown. */
     void to(long doneBytes, long totalBytes) {
         if (!shown || Math.max(doneBytes, totalBytes) == 0) {
             return;

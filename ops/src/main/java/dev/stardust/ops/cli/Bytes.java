@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Bytes as people write them: {@code 4096}, {@code 64KiB}, {@code 10g}, {@code 1.5 GB}. Units are binary. */
+/** Parses sizes such as {@code 4096}, {@code 64KiB}, {@code 10g} and {@code 1.5 GB}. All units are powers of 1024. */
 final class Bytes implements ITypeConverter<Long> {
     private static final Pattern TEXT =
             Pattern.compile("([0-9]{1,15}(?:\\.[0-9]{1,9}(?= ?[KMGT]))?) ?(B|[KMGT]i?B?)?", Pattern.CASE_INSENSITIVE);
@@ -18,7 +18,7 @@ final class Bytes implements ITypeConverter<Long> {
         Matcher m = TEXT.matcher(text);
         if (!m.matches()) {
             throw new TypeConversionException(
-                    "'" + text + "' is no number of bytes: write it like 4096, 64KiB, 512MiB or 10GiB");
+                    "'" + text + "' is not a size: write it like 4096, 64KiB, 512MiB or 10GiB");
         }
         String unit = m.group(2) == null ? "b" : m.group(2).toLowerCase(Locale.ROOT);
         try {

@@ -2,11 +2,11 @@ package dev.stardust.ops.cli;
 
 import java.io.IOException;
 
-/** A failure that is told to the user in one line, with the exit code that scripts look at. */
+/** A failure that the CLI prints as a one-line message, together with the exit code for scripts. */
 public final class CliException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Exit codes of the design: 1 internal, 2 usage, 3 not found, 4 conflict, 5 timeout, 6 refused or missing. */
+    /** Exit codes: 1 internal error, 2 usage, 3 not found, 4 conflict, 5 timeout, 6 refused or prerequisite missing. */
     static final int INTERNAL = 1;
 
     static final int USAGE = 2;
@@ -21,18 +21,18 @@ public final class CliException extends RuntimeException {
         this(exitCode, message, null);
     }
 
-    /** One that an {@link IOException} caused is one of the connection: the same may go well when it is tried again. */
+    /** A non-null {@code cause} marks a connection failure, which may succeed on retry. */
     CliException(int exitCode, String message, IOException cause) {
         super(message, cause);
         this.exitCode = exitCode;
     }
 
-    /** Whether nobody answered, or not to the end. */
+    /** Whether the node was unreachable or the connection broke. */
     boolean isOfConnection() {
         return getCause() instanceof IOException;
     }
 
-    /** What the command is to end with. */
+    /** The exit code of the command. */
     public int exitCode() {
         return exitCode;
     }

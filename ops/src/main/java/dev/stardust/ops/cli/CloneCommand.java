@@ -18,27 +18,27 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "clone",
         mixinStandardHelpOptions = true,
-        description = "Starts VMs that go on from the same moment as a running one, or from a snapshot.")
+        description = {"Start copies of a running VM or a snapshot.", "Each clone resumes from the same point in time."}, footer = "stardust clone web --count 3")
 final class CloneCommand extends AskCommand<Plan> {
-    @Parameters(paramLabel = "VM|SNAPSHOT")
+    @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
 
-    @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "how many (default 1)")
+    @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "Start this many clones (default: 1).")
     private int count;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "their name; of several, with numbers behind it")
+    @Option(names = "--name", paramLabel = "NAME", description = "Name the clone; several clones are named NAME-1, NAME-2 and so on (default: the source's" + " name followed by -clone-N).")
     private String name;
 
     @Option(
             names = "--host",
             paramLabel = "HOST",
-            description = "where they are to run (default: the scheduler's choice)")
+            description = "Run the clones on this host (default: chosen by the scheduler).")
     private String host;
 
     @Override
     Plan ask(ApiClient client) {
         if (count < 1) {
-            throw new CliException(CliException.USAGE, "--count is a number from 1 on, not " + count);
+            throw new CliException(CliException.USAGE, "--count must be at least 1, not " + count);
         }
         List<String> names = name != null && count == 1 ? List.of(name) : numbered(client);
         return Jobs.run(client, Snapshots.CLONE, new Snapshots.Clone(of, names, host), of, state -> {});
@@ -47,7 +47,7 @@ final class CloneCommand extends AskCommand<Plan> {
     private List<String> numbered(ApiClient client) {
         Set<String> taken =
                 Arrays.stream(client.ask(Vms.LIST, null)).map(Vm::name).collect(Collectors.toSet());
-        // What is left of a copy of before is not that of a new one.
+        // Skip names whose volumes were left behind by an earlier clone.
         Arrays.stream(client.ask(Volumes.LIST, null))
                 .filter(volume -> volume.name().indexOf('.') > 0)
                 .forEach(volume ->

@@ -23,23 +23,23 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** What {@code stardust cluster} does for encryption, and after a disaster. */
+/** The {@code stardust cluster} subcommands for TLS, backup and disaster recovery. */
 final class ClusterCareCommands {
     private static final String LOST_TO_A_BACKUP =
-            "lost: images, snapshots and settings that are newer; VMs on these hosts stay";
+            "lost: images, snapshots and settings that are newer than the backup; the VMs on these" + " hosts are kept";
 
     private ClusterCareCommands() {}
 
     @Command(
             name = "token",
             mixinStandardHelpOptions = true,
-            description = "Prints a token with which nodes join. Who has it gets all that a member has.")
+            description = {"Print a token that lets nodes join the cluster.", "Keep it secret: anyone who has the token can get the full access of a cluster member."}, footer = "stardust cluster token --ttl 10m")
     static final class Token extends AskCommand<Clusters.Token> {
         @Option(
                 names = "--ttl",
                 paramLabel = "TIME",
                 defaultValue = "1h",
-                description = "how long it is good: 90s, 10m, 24h (default 1h)")
+                description = "Set how long the token is valid, such as 90s, 10m or 24h (default: 1h).")
         private String ttl;
 
         @Override
@@ -57,7 +57,8 @@ final class ClusterCareCommands {
             name = "secure",
             mixinStandardHelpOptions = true,
             description =
-                    "Switches a cluster from plain text to TLS, for good, host by host. VMs run on. Run it again to finish one that is half switched.")
+                    {"Switch an unencrypted cluster to TLS.", "The hosts are switched one by one while VMs keep running. This cannot be undone. If the"
++ " switch is interrupted, run the command again."}, footer = "stardust cluster secure")
     static final class Secure extends AskCommand<Clusters.Secured> {
         @Spec
         private CommandSpec command;
@@ -75,8 +76,8 @@ final class ClusterCareCommands {
 
         @Override
         void show(PrintWriter out, Clusters.Secured done) {
-            out.println("with TLS: " + String.join(", ", done.hosts()));
-            done.waiting().forEach(host -> out.println(host + " did not answer: start it, and run this again"));
+            out.println("hosts using TLS: " + String.join(", ", done.hosts()));
+            done.waiting().forEach(host -> out.println(host + " did not respond: start its node, then run 'stardust cluster secure' again"));
         }
     }
 
@@ -84,12 +85,13 @@ final class ClusterCareCommands {
             name = "backup",
             mixinStandardHelpOptions = true,
             description =
-                    "Writes the registry to a file: names and places of all that the cluster has, without its chunks.")
+                    {"Back up the cluster state to a file.", "The backup records the names and locations of everything in the cluster. It does not"
++ " contain disk or memory data (chunks)."}, footer = "stardust cluster backup cluster.backup")
     static final class Backup implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
-        @Parameters(paramLabel = "FILE")
+        @Parameters(paramLabel = "FILE", description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
         private Path file;
 
         @Override
@@ -97,7 +99,7 @@ final class ClusterCareCommands {
             if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isOne(file))) {
                 throw new CliException(
                         CliException.USAGE,
-                        file + " is no backup, and only one of those is replaced: name another file");
+                        "cannot write the backup to " + file + ": only a new file or an earlier backup can be written. Choose another file name");
             }
             Clusters.Backup backup = node.client().ask(Clusters.BACKUP, null);
             write(file, backup);
@@ -107,7 +109,7 @@ final class ClusterCareCommands {
             return 0;
         }
 
-        /** By its first bytes. */
+        /** Recognizes a backup by its first bytes. */
         static boolean isOne(Path file) throws IOException {
             byte[] kind = Clusters.Backup.KIND.getBytes(StandardCharsets.US_ASCII);
             try (InputStream in = Files.newInputStream(file)) {
@@ -115,12 +117,15 @@ final class ClusterCareCommands {
             }
         }
 
-        /** It has the environments of VMs, so it is nobody else's from its first byte on. */
+        /**
+         * Writes the backup so that only its owner can ever read it, because it contains the VMs' environment
+         * variables.
+         */
         static void write(Path file, Clusters.Backup backup) throws IOException {
             Path whole = file.toAbsolutePath();
             if (Files.isDirectory(whole) || !Files.isDirectory(whole.getParent())) {
                 throw new CliException(
-                        CliException.USAGE, file + " is a folder, or in none that is there: name a file");
+                        CliException.USAGE, "cannot write the backup to " + file + ": it is a directory, or its parent directory does not exist");
             }
             Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
             Path made = folder.resolve("backup");
@@ -137,17 +142,17 @@ final class ClusterCareCommands {
         }
     }
 
-    /** Tells what a new registry would be, and makes it once that is agreed. */
+    /** Base class for commands that rebuild the cluster state. It prints the plan and asks for confirmation first. */
     abstract static class Refounding implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
         @Option(
                 names = {"-y", "--yes"},
-                description = "do not ask")
+                description = "Do not ask for confirmation.")
         private boolean yes;
 
-        @Option(names = "--dry-run", description = "only tell what it would do")
+        @Option(names = "--dry-run", description = "Show what would be done, and change nothing.")
         boolean dryRun;
 
         int refound(Clusters.Backup backup) throws IOException {
@@ -155,35 +160,30 @@ final class ClusterCareCommands {
             Clusters.Recovery plan = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(false, backup), "");
             CliContext.current()
                     .out()
-                    .println("a new registry is made from " + (backup == null ? "that of " : "") + plan.from()
-                            + ", for " + String.join(", ", plan.hosts()));
+                    .println("the cluster state will be rebuilt from " + (backup == null ? "the copy on " : "") + plan.from() + ", for the hosts " + String.join(", ", plan.hosts()));
             CliContext.current()
                     .out()
                     .println(
                             backup == null
-                                    ? "lost: the last changes, if only hosts that are away had heard of them"
+                                    ? "lost: any recent changes that reached only the unreachable hosts"
                                     : LOST_TO_A_BACKUP);
             if (!plan.away().isEmpty()) {
                 CliContext.current()
                         .out()
-                        .println("dead from then on: " + String.join(", ", plan.away())
-                                + "; BE SURE THAT THESE ARE OFF, or VMs may run twice");
+                        .println("will be marked dead: " + String.join(", ", plan.away()) + "; MAKE SURE THAT THESE HOSTS ARE POWERED OFF, or VMs may run twice");
             }
             plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
             plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
             if (dryRun) {
                 return 0;
             }
-            if (!yes && !Consent.isGiven("Go on?")) {
-                throw new CliException(CliException.REFUSED, "nothing was done: --yes goes on without asking");
+            if (!yes && !Consent.isGiven("Continue?")) {
+                throw new CliException(CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
             }
             Clusters.Recovery made = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(true, backup), "");
             CliContext.current()
                     .out()
-                    .println("the cluster is back"
-                            + (made.away().isEmpty()
-                                    ? ""
-                                    : "; 'stardust node rm' gives up the hosts that will not be"));
+                    .println("the cluster is available again" + (made.away().isEmpty() ? "" : "; remove hosts that will not return with 'stardust node rm HOST'"));
             return 0;
         }
     }
@@ -191,7 +191,8 @@ final class ClusterCareCommands {
     @Command(
             name = "recover",
             mixinStandardHelpOptions = true,
-            description = "Makes a working cluster of the hosts that are left when the majority of the voters is lost.")
+            description = {"Rebuild the cluster after losing a majority of its voters.", "The remaining hosts form a working cluster again. Make sure that the missing hosts are"
++ " powered off, or VMs may run twice."}, footer = "stardust cluster recover --dry-run")
     static final class Recover extends Refounding {
         @Override
         public Integer call() throws IOException {
@@ -202,16 +203,16 @@ final class ClusterCareCommands {
     @Command(
             name = "restore",
             mixinStandardHelpOptions = true,
-            description = "Puts a backup in the place of the registry. VMs run on.")
+            description = {"Replace the cluster state with a backup.", "Running VMs keep running."}, footer = "stardust cluster restore cluster.backup")
     static final class Restore extends Refounding {
-        @Parameters(paramLabel = "FILE")
+        @Parameters(paramLabel = "FILE", description = "Backup file from 'stardust cluster backup'.")
         private Path file;
 
         @Option(
                 names = "--data",
                 paramLabel = "FOLDER",
                 description =
-                        "for a node that does not start, its registry being damaged: it restores the file at its next start")
+                        "Restore offline, for a node that cannot start because its cluster state is damaged: put" + " the backup into this data directory, and the node restores it at its next start.")
         private Path data;
 
         @Override
@@ -221,7 +222,7 @@ final class ClusterCareCommands {
             }
             if (!Backup.isOne(file)) {
                 throw new CliException(
-                        CliException.REFUSED, file + " is nothing that 'stardust cluster backup' has written");
+                        CliException.REFUSED, file + " is not a backup written by 'stardust cluster backup'");
             }
             Clusters.Backup backup =
                     SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class);
@@ -229,7 +230,7 @@ final class ClusterCareCommands {
                 return refound(backup);
             }
             if (!Files.exists(DataLayout.identity(data))) {
-                throw new CliException(CliException.NOT_FOUND, data + " is no data folder of a node");
+                throw new CliException(CliException.NOT_FOUND, data + " is not the data directory of a node: check --data");
             }
             requireNoNode();
             Path pending = data.resolve(Clusters.Backup.PENDING);
@@ -238,22 +239,21 @@ final class ClusterCareCommands {
             }
             CliContext.current()
                     .out()
-                    .println("the node of " + data + (dryRun ? " would restore" : " restores") + " the backup of "
-                            + backup.made() + " at its next start, for the whole cluster");
+                    .println("the node with data directory " + data + (dryRun ? " would restore" : " will restore") + " the backup of " + backup.made() + " for the whole cluster at its next start");
             CliContext.current()
                     .out()
-                    .println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto call that off, delete " + pending));
+                    .println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto cancel the restore, delete " + pending));
             return 0;
         }
 
-        /** It would restore the file at some later start, when nobody thinks of it any more. */
+        /** Fails if the node is running. It would otherwise restore the backup unexpectedly at some later restart. */
         private void requireNoNode() throws IOException {
             try (FileChannel lock =
                     FileChannel.open(DataLayout.lock(data), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 if (lock.tryLock() == null) {
                     throw new CliException(
                             CliException.CONFLICT,
-                            "the node of " + data + " runs: leave --data out, and it restores the backup now");
+                            "the node with data directory " + data + " is running: omit --data to restore the backup now");
                 }
             }
         }

@@ -6,40 +6,43 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Option;
 
-/** How a command in a guest is run. */
+/**
+ * Options that {@code run} and {@code exec} share for the command in the guest: input, terminal, environment, directory
+ * and user.
+ */
 final class CommandOptions {
     @Option(
             names = {"-i", "--interactive"},
-            description = "what is written to this command goes to that one")
+            description = "Forward standard input to the command in the guest.")
     private boolean interactive;
 
     @Option(
             names = {"-t", "--tty"},
-            description = "give it a terminal, as large as this one")
+            description = "Allocate a pseudo-terminal of the same size as this terminal.")
     private boolean terminal;
 
     @Option(
             names = {"-e", "--env"},
             paramLabel = "NAME[=TEXT]",
-            description = "a variable of its environment; without a text the one of here (repeatable)")
+            description = "Set an environment variable. NAME alone copies the value from your environment. Repeatable.")
     private List<String> variables = List.of();
 
     @Option(
             names = "--env-file",
             paramLabel = "FILE",
-            description = "file with such variables, one a line; lines with # are passed over (repeatable)")
+            description = "Read environment variables from a file, one per line. Lines that start with # are ignored." + " Repeatable.")
     private List<Path> files = List.of();
 
     @Option(
             names = {"-w", "--workdir"},
             paramLabel = "DIR",
-            description = "where in the guest it starts")
+            description = "Set the command's working directory in the guest (default: the image's for run, the user's" + " home directory for exec).")
     private String folder;
 
     @Option(
             names = {"-u", "--user"},
             paramLabel = "USER[:GROUP]",
-            description = "who it runs as")
+            description = "Run the command as this user (default: the image's user for run, root for exec).")
     private String user;
 
     boolean interactive() {
@@ -54,7 +57,7 @@ final class CommandOptions {
         return interactive || terminal || folder != null || user != null || !variables.isEmpty() || !files.isEmpty();
     }
 
-    /** Adds the fields that the API has for these. */
+    /** Adds these options to an API request. */
     void addTo(Map<String, Object> order) {
         Map<String, String> environment =
                 environment(variables, files, CliContext.current().environment());
@@ -72,7 +75,7 @@ final class CommandOptions {
         }
     }
 
-    /** What files and options say, the options last. */
+    /** Merges the variables from files and options. Options take precedence. */
     static Map<String, String> environment(List<String> variables, List<Path> files, Map<String, String> here) {
         Map<String, String> all = new LinkedHashMap<>();
         for (Path file : files) {
@@ -90,7 +93,7 @@ final class CommandOptions {
         int equals = text.indexOf('=');
         String name = equals < 0 ? text : text.substring(0, equals);
         if (name.isEmpty()) {
-            throw new CliException(CliException.USAGE, "a variable is NAME=TEXT or NAME, not '" + text + "'");
+            throw new CliException(CliException.USAGE, "an environment variable must be NAME=TEXT or NAME, not '" + text + "'");
         }
         if (equals >= 0) {
             into.put(name, text.substring(equals + 1));

@@ -9,8 +9,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * What of a command line is for a command in a guest: whatever follows the first two words that are no options, and behind the first one
- * the options that are not ours.
+ * Separates Stardust's arguments from those of the guest command in {@code run} and {@code exec}. The guest command
+ * starts at the second positional argument, or at the first unknown option after the image or VM name.
  */
 final class CommandWords {
     private static final Set<String> WITH_COMMANDS = Set.of("run", "exec");
@@ -18,7 +18,7 @@ final class CommandWords {
 
     private CommandWords() {}
 
-    /** The same with {@code --} before the command, so that its options are not taken for ours. */
+    /** Inserts {@code --} before the guest command, so that picocli does not parse its options. */
     static String[] separated(CommandLine line, String... args) {
         if (args.length == 0 || !WITH_COMMANDS.contains(args[0])) {
             return args;
@@ -42,14 +42,14 @@ final class CommandWords {
         return spec.findOption(word.startsWith("--") ? word.split("=", 2)[0] : word.substring(0, 2)) != null;
     }
 
-    /** Whether the word behind an option is its value. */
+    /** Whether the option consumes the next argument as its value. */
     private static boolean takesNext(CommandSpec spec, String word) {
         OptionSpec whole = spec.findOption(word);
         if (whole != null) {
             return whole.arity().max() > 0;
         }
         if (word.startsWith("--")) {
-            return false; // With its value behind a '=', or unknown.
+            return false; // Either --name=value or an unknown option.
         }
         // -it is -i -t; -eA=b has its value.
         for (int i = 1; i < word.length(); i++) {

@@ -5,11 +5,11 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.Charset;
 
-/** Asks the user before something is lost. */
+/** Asks the user to confirm a destructive action. */
 final class Consent {
     private Consent() {}
 
-    /** No answer is no. */
+    /** An empty answer or the end of input counts as no. */
     static boolean isGiven(String question) throws IOException {
         CliContext.current().err().print(question + " [y/N] ");
         CliContext.current().err().flush();

@@ -10,15 +10,15 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "console",
         mixinStandardHelpOptions = true,
-        description = "Puts this terminal at a VM's console. Ctrl-] leaves; the VM goes on.")
+        description = {"Connect this terminal to a VM's console.", "Press Ctrl-] to disconnect; the VM keeps running."}, footer = "stardust console web")
 final class ConsoleCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Option(names = "--serial", description = "the serial port, also of a VM that has a virtio console")
+    @Option(names = "--serial", description = "Connect to the serial port even if the VM has a virtio console.")
     private boolean serial;
 
     @Override
@@ -26,8 +26,7 @@ final class ConsoleCommand implements Callable<Integer> {
         if (!Terminal.isTerminal(0) || !Terminal.isTerminal(1)) {
             throw new CliException(
                     CliException.USAGE,
-                    "a console needs a terminal for its input and its output: to only read, use 'stardust logs -f " + vm
-                            + "'");
+                    "the console needs a terminal on standard input and output: to only read it, use 'stardust" + " logs -f " + vm + "'");
         }
         return new ConsoleSession(node.client(), vm, serial).run();
     }

@@ -12,12 +12,12 @@ import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
 import org.jline.utils.NonBlockingReader;
 
-/** A terminal at a VM's console, by the node's API. Loads JLine, which no other command does. */
+/** Connects the local terminal to a VM's console by polling the node's API. */
 final class ConsoleSession {
     /** Ctrl-]. */
     private static final int LEAVE = 0x1d;
 
-    /** How long to wait for a key before the guest's output is asked for again: short while something happens. */
+    /** How long to wait for a key before polling the guest's output. The wait grows while the console is idle. */
     private static final int SHORTEST_WAIT_MS = 10;
 
     private static final int LONGEST_WAIT_MS = 160;
@@ -32,29 +32,25 @@ final class ConsoleSession {
     private boolean sized;
     private boolean ended;
 
-    /**
-     * One that has not begun.
-     *
-     * @param serial whether at the serial port even where there is a virtio console
-     */
+    /** @param serial whether to use the serial port even if the VM has a virtio console */
     ConsoleSession(ApiClient client, String vm, boolean serial) {
         this.serial = serial;
         this.client = client;
         this.vm = vm;
     }
 
-    /** Returns when the user or the console leaves; the terminal is as before then. */
+    /** Runs until the user disconnects or the console closes, then restores the terminal. */
     int run() throws IOException {
         try (Terminal terminal = TerminalBuilder.builder().system(true).build()) {
             OutputStream out = terminal.output();
-            exchange(out, told); // fails before the terminal changes
+            exchange(out, told); // Fail before changing the terminal mode.
             Attributes before = terminal.enterRawMode();
             try {
                 RawTerminal.makeTransparent(terminal);
-                // Who reads that may type Ctrl-C at once, which is the guest's by now.
-                say(out, "[console of " + vm + ": Ctrl-] leaves]\r\n");
+                // Print the banner only now: a user who sees it may press Ctrl-C, which must reach the guest.
+                say(out, "[console of " + vm + ": press Ctrl-] to disconnect]\r\n");
                 boolean left = converse(terminal, out);
-                say(out, left ? "\r\n[left the console of " + vm + "]\r\n" : "\r\n[the console ended]\r\n");
+                say(out, left ? "\r\n[disconnected from the console of " + vm + "]\r\n" : "\r\n[the console was closed]\r\n");
             } finally {
                 terminal.setAttributes(before);
             }
@@ -62,7 +58,7 @@ final class ConsoleSession {
         return 0;
     }
 
-    /** True when the user left, false when the console ended. */
+    /** Returns true if the user disconnected, false if the console closed. */
     private boolean converse(Terminal terminal, OutputStream out) throws IOException {
         NonBlockingReader keys = terminal.reader();
         int waitMs = SHORTEST_WAIT_MS;
@@ -78,7 +74,7 @@ final class ConsoleSession {
         return false;
     }
 
-    /** Adds what is typed to what the guest has not taken; true when the user leaves. */
+    /** Appends typed keys to the pending input. Returns true if the user disconnects. */
     private boolean readKeys(NonBlockingReader keys, int waitMs) throws IOException {
         if (untaken.length >= MAX_KEYS) {
             return false;
@@ -96,7 +92,7 @@ final class ConsoleSession {
         return key == LEAVE || key == NonBlockingReader.EOF;
     }
 
-    /** Types and shows what the guest printed; tells whether it printed anything. */
+    /** Sends the pending input and prints the guest's output. Returns whether there was output. */
     private boolean exchange(OutputStream out, Size size) throws IOException {
         boolean resized = sized && !size.equals(told);
         Guests.Printed answer = client.ask(

@@ -24,11 +24,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "cp",
         mixinStandardHelpOptions = true,
-        description = {
-            "Copies files and folders to, from and between VMs' guests, by the agents there.",
-            "Into a folder that exists a source comes under its own name, what is in it if its name ends with /. ; else it"
-                    + " gets the target's name. A file comes over whole or not at all."
-        })
+        description = {"Copy files between this machine and a VM, or between VMs.", "The VM must run the guest agent. If TARGET is an existing directory, SOURCE is copied into"
++ " it; otherwise the copy is named TARGET. A SOURCE that ends in /. copies only the"
++ " directory's contents. Each file is copied completely or not at all."}, footer = {"stardust cp index.html web:/var/www/", "stardust cp web:/var/log ./logs"})
 final class CopyCommand implements Callable<Integer> {
     private static final Pattern IN_GUEST = Pattern.compile("([a-z0-9-]{1,40}):(.+)", Pattern.DOTALL);
     private static final String STREAM = "-";
@@ -38,38 +36,38 @@ final class CopyCommand implements Callable<Integer> {
 
     @Option(
             names = {"-a", "--archive"},
-            description = "files stay their owners', by number; to - a file comes in a tar too")
+            description = "Preserve numeric owners and groups. If TARGET is -, write a tar archive even for a single" + " file.")
     private boolean archive;
 
     @Option(
             names = {"-L", "--follow-link"},
-            description = "copy what a link leads to that is named as the source")
+            description = "Follow SOURCE if it is a symbolic link.")
     private boolean follow;
 
     @Option(
             names = {"-r", "--recursive"},
-            description = "of a folder only what is in it, as with /. behind its name")
+            description = "Copy the contents of the SOURCE directory instead of the directory itself, like SOURCE/. does.")
     private boolean contents;
 
     @Parameters(
             index = "0",
             paramLabel = "SOURCE",
-            description = "a file or folder, VM:/path, or - for the input: a tar for a folder, else what is in a file")
+            description = "Local path, VM:/path, or - for standard input (a tar archive if TARGET is a directory," + " else the file's content).")
     private String source;
 
     @Parameters(
             index = "1",
             paramLabel = "TARGET",
-            description = "a file or folder, VM:/path, or - for the output: what is in a file, a tar of a folder")
+            description = "Local path, VM:/path, or - for standard output (a tar archive if SOURCE is a directory," + " else the file's content).")
     private String target;
 
     @Spec
     private CommandSpec spec;
 
     /**
-     * One end.
+     * The source or target of a copy.
      *
-     * @param vm null for this host
+     * @param vm null for a local path
      */
     private record End(String vm, String path) {
         static End of(String typed) {
@@ -91,7 +89,7 @@ final class CopyCommand implements Callable<Integer> {
         End from = End.of(source);
         End to = End.of(target);
         if (from.vm() == null && to.vm() == null) {
-            throw new CliException(CliException.USAGE, "one of both has to be in a guest, and named like VM:/path");
+            throw new CliException(CliException.USAGE, "SOURCE or TARGET must be a path in a VM, written as VM:/path");
         }
         try (SignalTrap signals = new SignalTrap()) {
             return copy(from, to, signals);
@@ -141,7 +139,7 @@ final class CopyCommand implements Callable<Integer> {
                 || from.path().endsWith("/.");
     }
 
-    /** What the source is called in a folder. */
+    /** The name that the source gets when it is copied into a directory. */
     private static String nameOf(String path) {
         Path name = Path.of(path).getFileName();
         if (name != null && name.toString().equals("..")) {
@@ -160,7 +158,7 @@ final class CopyCommand implements Callable<Integer> {
                     GuestProgram.start(client, from.vm(), AgentCommand.packing(from.path(), followed)));
         }
         Path file = CliContext.current().path(from.path());
-        // What a shell puts in the place of <(command) is a link to a pipe.
+        // Process substitution, <(command), yields a link to a pipe.
         if (Files.exists(file)
                 && Files.readAttributes(file, BasicFileAttributes.class).isOther()) {
             return new ContentSource(Files.newInputStream(file));

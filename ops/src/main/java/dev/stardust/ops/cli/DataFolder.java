@@ -3,7 +3,7 @@ package dev.stardust.ops.cli;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Where a node keeps its data when nobody says otherwise. */
+/** The default location of a node's data directory. */
 public final class DataFolder {
     private DataFolder() {}
 

@@ -13,32 +13,33 @@ import picocli.CommandLine.Spec;
         name = "demo",
         mixinStandardHelpOptions = true,
         description =
-                "Linux VMs on three nodes, one moved while it serves; small guests, a migration, kills; checks itself.")
+                {"Run a self-checking demo on a local three-node cluster.", "The demo starts Linux VMs and migrates one while it serves requests. It then starts small"
++ " test guests, migrates one, kills processes and verifies the results."}, footer = {"stardust demo", "stardust demo --keep --moves 5"})
 final class DemoCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--keep", description = "leave the cluster up at the end")
+    @Option(names = "--keep", description = "Leave the cluster running after the demo.")
     private boolean keep;
 
     @Option(
             names = "--port-base",
             paramLabel = "PORT",
             defaultValue = "7700",
-            description = "first port (default 7700)")
+            description = "Set the first port that the nodes use (default: 7700).")
     private int portBase;
 
     @Option(
             names = "--folder",
             paramLabel = "FOLDER",
-            description = "where to put everything (default: a new temp folder)")
+            description = "Keep the demo's files in this directory (default: a new temporary directory).")
     private Path folder;
 
     @Option(
             names = "--moves",
             paramLabel = "N",
             defaultValue = "20",
-            description = "how often the Linux VM moves while it serves (default 20)")
+            description = "Migrate the Linux VM this many times while it serves requests (default: 20).")
     private int moves;
 
     @Override

@@ -21,11 +21,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deploy",
         mixinStandardHelpOptions = true,
-        description = {
-            "Deploys the VMs of a file over the cluster with one message.",
-            "Deployed again, VMs that are as the file says stay untouched, others are restarted and keep their disks,"
-                    + " volumes and addresses. That is said before it is done."
-        })
+        description = {"Create or update the VMs described in a deployment file.", "When you deploy a file again, VMs that already match it are left alone. The others are"
++ " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
++ " happen."}, footer = {"stardust deploy shop.yaml", "stardust deploy --dry-run --prune shop.yaml"})
 final class DeployCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -39,18 +37,18 @@ final class DeployCommand implements Callable<Integer> {
     @Option(
             names = "--plan",
             paramLabel = "ID",
-            description = "in place of a file: do just what 'stardust plan' has shown, or nothing")
+            description = "Apply a plan saved by 'stardust plan' instead of a file. Nothing is changed if the plan is" + " out of date.")
     private String planned;
 
-    @Option(names = "--dry-run", description = "only show what would be done to each VM")
+    @Option(names = "--dry-run", description = "Show what would happen to each VM, and change nothing.")
     private boolean dryRun;
 
     @Option(
             names = {"-d", "--detach"},
-            description = "return once the cluster has accepted it, while the VMs are being started")
+            description = "Return once the cluster has accepted the deployment, without waiting for the VMs to start.")
     private boolean detach;
 
-    @Parameters(paramLabel = "FILE", arity = "0..1", description = "the file; - for standard input")
+    @Parameters(paramLabel = "FILE", arity = "0..1", description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Spec
@@ -61,7 +59,7 @@ final class DeployCommand implements Callable<Integer> {
         if (planned == null
                 ? file == null
                 : file != null || dryRun || !options.query().isEmpty()) {
-            throw new CliException(CliException.USAGE, "deploy takes a FILE with its options, or --plan ID alone");
+            throw new CliException(CliException.USAGE, "deploy needs either a FILE, or --plan ID without --dry-run, --prune and --fresh-disk");
         }
         ApiClient client = node.client();
         if (planned != null) {
@@ -80,12 +78,12 @@ final class DeployCommand implements Callable<Integer> {
         return follow(client, upload(client, file, text, Deployments.DEPLOY, options.query()));
     }
 
-    /** A detached one waits until the job tells what is done to each VM, or has failed. */
+    /** Waits for the deployment. With --detach, waits only until the job reports its planned changes or fails. */
     private int follow(ApiClient client, JsonNode job) {
         PrintWriter out = spec.commandLine().getOut();
         Plan result = ApiClient.read(
                 Interruption.noting(
-                        "the deployment goes on: 'stardust ps' shows how far it is",
+                        "the deployment continues in the background: check its progress with 'stardust ps'",
                         () -> Jobs.await(
                                 client,
                                 job,
@@ -111,30 +109,27 @@ final class DeployCommand implements Callable<Integer> {
         if (change.olderImage()) {
             differences.add("older image");
         }
-        return change.change().equals("gone") ? "stays as it is" : String.join(", ", differences);
+        return change.change().equals("gone") ? "left unchanged" : String.join(", ", differences);
     }
 
-    /** What happens to VMs that are there, and is more than nothing. */
+    /** Warns about a change that affects an existing VM. */
     private static void announce(PrintWriter err, Change change) {
         String vm = change.vm();
         if (change.olderImage()) {
-            err.println(vm + " keeps the disk of an image that is another by now: '--fresh-disk " + vm
-                    + "' takes the new one, and what the VM wrote is lost");
+            err.println("the image of " + vm + " has changed, but " + vm + " keeps its current disk: '--fresh-disk " + vm + "' switches to the new image and discards the data that the VM wrote");
         }
         switch (change.change()) {
             case "restart" ->
-                err.println(vm + " is restarted (" + what(change) + ")"
-                        + (change.freshDisk() ? "; what it wrote is lost" : " and keeps its disk"));
+                err.println("restarting " + vm + (change.differences().isEmpty() ? "" : " (changed: " + String.join(", ", change.differences()) + ")") + (change.freshDisk() ? " with a fresh disk; the data on its old disk is lost" : "; it keeps its disk"));
             case "gone" ->
-                err.println(vm + " is not in the file any more and stays as it is: --prune stops it, 'stardust rm " + vm
-                        + "' removes it");
+                err.println(vm + " is no longer in the file and is left unchanged: stop it with --prune, or remove it with" + " 'stardust rm " + vm + "'");
             case "stop" ->
-                err.println(vm + " is not in the file any more and is stopped: 'stardust rm " + vm + "' removes it");
+                err.println("stopping " + vm + ", which is no longer in the file: remove it with 'stardust rm " + vm + "'");
             default -> {}
         }
     }
 
-    /** What is answered to the text of a file: see {@link ApiClient#tree}. */
+    /** Posts a deployment file and returns the response; see {@link ApiClient#tree}. */
     static JsonNode upload(ApiClient client, Path file, String text, Operation<String, ?> operation, String query) {
         return client.postText(
                 operation.path() + (query.isEmpty() ? "" : "?" + query),

@@ -21,7 +21,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deployment",
         mixinStandardHelpOptions = true,
-        description = "Shows, scales, rolls back and removes deployments.",
+        description = "List, scale, roll back and remove deployments.", footer = "stardust deployment ls",
         subcommands = {
             DeploymentCommand.Ls.class,
             DeploymentCommand.Inspect.class,
@@ -32,13 +32,13 @@ import picocli.CommandLine.Spec;
             DeploymentCommand.Remove.class
         })
 final class DeploymentCommand {
-    /** Of one deployment. */
+    /** Base class for commands that act on one deployment. */
     abstract static class OnOne<A> extends AskCommand<A> {
-        @Parameters(index = "0", paramLabel = "DEPLOYMENT")
+        @Parameters(index = "0", paramLabel = "DEPLOYMENT", description = "Name of the deployment.")
         String name;
     }
 
-    @Command(name = "ls", aliases = "list", mixinStandardHelpOptions = true, description = "Lists the deployments.")
+    @Command(name = "ls", aliases = "list", mixinStandardHelpOptions = true, description = "List deployments.", footer = "stardust deployment ls")
     static final class Ls extends AskCommand<Summary[]> {
         @Override
         Summary[] ask(ApiClient client) {
@@ -66,7 +66,7 @@ final class DeploymentCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Shows a deployment's VMs, the revision that each runs, and its file.")
+            description = "Show a deployment's VMs, their revisions and its file.", footer = "stardust deployment inspect shop")
     static final class Inspect extends OnOne<Details> {
         @Override
         Details ask(ApiClient client) {
@@ -84,7 +84,7 @@ final class DeploymentCommand {
             details.history().stream().reduce((earlier, later) -> later).ifPresent(file -> {
                 out.println("# revision " + file.revision()
                         + (file.counts().isEmpty() ? "" : ", scaled to " + file.counts()));
-                Objects.requireNonNullElse(file.text(), "# too long to be kept")
+                Objects.requireNonNullElse(file.text(), "# the file was too large to be stored")
                         .lines()
                         .map(Printable::of)
                         .forEach(out::println);
@@ -114,7 +114,7 @@ final class DeploymentCommand {
     @Command(
             name = "history",
             mixinStandardHelpOptions = true,
-            description = "Lists a deployment's last ten files; -o json has their texts.")
+            description = {"List the last ten revisions of a deployment.", "With -o json, the output includes the deployment file of each revision."}, footer = "stardust deployment history shop")
     static final class History extends OnOne<List<Version>> {
         @Override
         List<Version> ask(ApiClient client) {
@@ -129,7 +129,7 @@ final class DeploymentCommand {
         }
     }
 
-    /** One that deploys. */
+    /** Base class for commands that redeploy and follow the resulting job. */
     abstract static class Deploying extends OnOne<Plan> {
         @Spec
         private CommandSpec command;
@@ -154,9 +154,10 @@ final class DeploymentCommand {
             name = "scale",
             mixinStandardHelpOptions = true,
             description =
-                    "Gives entries of a deployment's file other counts, until the file is deployed again. VMs that are too many are stopped, and keep their disks.")
+                    {"Change the number of VMs in a deployment.", "The new counts apply until the file is deployed again. Surplus VMs are stopped and keep"
++ " their disks."}, footer = "stardust deployment scale shop front=5")
     static final class Scale extends Deploying {
-        @Parameters(index = "1..*", arity = "1..*", paramLabel = "ENTRY=COUNT")
+        @Parameters(index = "1..*", arity = "1..*", paramLabel = "ENTRY=COUNT", description = "Name of an entry under 'vms' in the deployment file, and its new number of VMs.")
         private Map<String, Integer> counts;
 
         @Override
@@ -168,13 +169,13 @@ final class DeploymentCommand {
     @Command(
             name = "rollback",
             mixinStandardHelpOptions = true,
-            description = "Deploys an earlier file again. VMs that it has not are stopped.")
+            description = {"Roll a deployment back to an earlier revision.", "VMs that are not part of that revision are stopped."}, footer = {"stardust deployment rollback shop", "stardust deployment rollback shop 3"})
     static final class Rollback extends Deploying {
         @Parameters(
                 index = "1",
                 arity = "0..1",
                 paramLabel = "REVISION",
-                description = "of 'deployment history' (default: the one before)")
+                description = "Revision number from 'stardust deployment history' (default: the previous revision).")
         private Integer revision;
 
         @Override
@@ -186,12 +187,12 @@ final class DeploymentCommand {
     @Command(
             name = "quota",
             mixinStandardHelpOptions = true,
-            description = "Shows or sets the most that a deployment may have, also before it is there.")
+            description = {"Show or set a deployment's limits on VMs and memory.", "You can set a quota before the deployment exists."}, footer = "stardust deployment quota shop --vms 10 --memory 8GiB")
     static final class Quota extends OnOne<Limits> {
-        @Option(names = "--vms", paramLabel = "N", description = "0 for no limit")
+        @Option(names = "--vms", paramLabel = "N", description = "Limit the number of VMs. 0 removes the limit.")
         private Integer vms;
 
-        @Option(names = "--memory", paramLabel = "SIZE", description = "of all its guests, like 8GiB; 0 for no limit")
+        @Option(names = "--memory", paramLabel = "SIZE", description = "Limit the total memory of the VMs, such as 8GiB. 0 removes the limit.")
         private String memory;
 
         @Override
@@ -202,7 +203,7 @@ final class DeploymentCommand {
         private long mib() {
             if (!memory.matches("0|[1-9][0-9]{0,8}[MGT]iB")) {
                 throw new CliException(
-                        CliException.USAGE, "--memory is like 512MiB or 8GiB, or 0, not '" + memory + "'");
+                        CliException.USAGE, "--memory must be a size like 512MiB or 8GiB, or 0, not '" + memory + "'");
             }
             return memory.equals("0")
                     ? 0
@@ -211,8 +212,7 @@ final class DeploymentCommand {
         }
 
         static String words(Limits limits) {
-            return (limits.vms() == 0 ? "any number of" : "at most " + limits.vms()) + " VMs, "
-                    + (limits.memoryMib() == 0 ? "any memory" : "at most " + limits.memoryMib() + " MiB");
+            return (limits.vms() == 0 ? "unlimited" : "at most " + limits.vms()) + " VMs, " + (limits.memoryMib() == 0 ? "unlimited memory" : "at most " + limits.memoryMib() + " MiB");
         }
 
         @Override
@@ -224,11 +224,11 @@ final class DeploymentCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = "Removes a deployment's VMs, what they wrote, and its history. Volumes stay.")
+            description = {"Remove a deployment with its VMs, their disks and its history.", "Volumes are kept."}, footer = "stardust deployment rm --force shop")
     static final class Remove extends OnOne<Named> {
         @Option(
                 names = {"-f", "--force"},
-                description = "also VMs that run, or whose host is lost")
+                description = "Also remove VMs that are running or whose host is lost.")
         private boolean force;
 
         @Override

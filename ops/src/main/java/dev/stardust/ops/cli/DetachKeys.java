@@ -2,7 +2,7 @@ package dev.stardust.ops.cli;
 
 import java.io.ByteArrayOutputStream;
 
-/** Finds Ctrl-P Ctrl-Q in what is typed, with which one leaves a terminal whose command goes on. */
+/** Detects the detach sequence, Ctrl-P Ctrl-Q, in terminal input. */
 final class DetachKeys {
     private static final int CONTROL_P = 0x10;
     private static final int CONTROL_Q = 0x11;
@@ -10,7 +10,7 @@ final class DetachKeys {
     private boolean half;
     private boolean found;
 
-    /** What of that is for the command. */
+    /** Returns the input to forward to the command, without the detach sequence. */
     byte[] pass(byte[] typed) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         for (byte key : typed) {
@@ -29,7 +29,7 @@ final class DetachKeys {
         return out.toByteArray();
     }
 
-    /** Whether they were typed. */
+    /** Whether the detach sequence was typed. */
     boolean found() {
         return found;
     }

@@ -9,7 +9,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Spec;
 
-/** Options for devices, one for each kind, with the names of the fields of deployment files that ask for the same. */
+/** Adds one {@code run} option per device kind. Each option has the name of its field in deployment files. */
 @Command
 final class DeviceOptions {
     private final Map<String, OptionSpec> options = new LinkedHashMap<>();
@@ -30,7 +30,7 @@ final class DeviceOptions {
                 : built.type(String.class).paramLabel(option.placeholder()).build();
     }
 
-    /** What was asked for, by the fields' names. */
+    /** Returns the options that were given, by field name. */
     Map<String, Object> given() {
         Map<String, Object> given = new LinkedHashMap<>();
         options.forEach((name, option) -> {

@@ -5,11 +5,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** A disk as it is written on the command line: {@code IMAGE[,readonly][,limit=100MiB/s][,iops=1000]}. */
+/** Parses a {@code --disk} value: {@code IMAGE[,readonly][,limit=100MiB/s][,iops=1000]}. */
 final class DiskOption {
     private DiskOption() {}
 
-    /** The same as an entry of {@code disks} in a deployment file; the node checks the values. */
+    /** Returns an entry of {@code disks} in a deployment file. The node validates the values. */
     static Map<String, Object> parse(String text) {
         List<String> parts = Arrays.asList(text.split(",", -1));
         Map<String, Object> disk = new LinkedHashMap<>();
@@ -24,7 +24,7 @@ final class DiskOption {
             } else {
                 throw new CliException(
                         CliException.USAGE,
-                        "--disk is IMAGE, with ,readonly ,limit=100MiB/s or ,iops=1000 after it, not '" + text + "'");
+                        "--disk must be IMAGE, optionally followed by ,readonly ,limit=100MiB/s or ,iops=1000, not '" + text + "'");
             }
         }
         return disk;

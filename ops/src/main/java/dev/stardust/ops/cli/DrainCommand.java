@@ -19,22 +19,22 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "drain",
         mixinStandardHelpOptions = true,
-        description = "Moves the running VMs off a host, which gets no more until 'node ready'.")
+        description = {"Migrate all running VMs off a host.", "No new VMs are placed on the host until you run 'stardust node ready'."}, footer = "stardust drain node-2 --watch")
 final class DrainCommand extends AskCommand<Drain> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    @Parameters(paramLabel = "HOST")
+    @Parameters(paramLabel = "HOST", description = "Name of the host.")
     private String host;
 
     @Option(
             names = "--deadline",
             paramLabel = "TIME",
-            description = "shut down what is still there after so long: 90s, 10m, 1h (default: it runs on)")
+            description = "Shut down the VMs that are still on the host after this time, such as 90s, 10m or 1h" + " (default: they keep running).")
     private String deadline;
 
     @Option(
             names = {"-w", "--watch"},
-            description = "wait until no VM runs there; ends with 6 if some stay")
+            description = "Wait until no VM runs on the host. Exit with code 6 if some VMs cannot be moved.")
     private boolean watch;
 
     @Override
@@ -54,7 +54,7 @@ final class DrainCommand extends AskCommand<Drain> {
             LockSupport.parkNanos(LOOK_NS);
             Drain before = drain;
             drain = client.ask(Nodes.DRAINING, null, host);
-            goneUnseen(before, drain).forEach(vm -> CliContext.current().err().println(Printable.of(vm + " has left")));
+            goneUnseen(before, drain).forEach(vm -> CliContext.current().err().println(Printable.of(vm + " has left the host")));
         }
         if (watch) {
             requireNoneLost(client, were);
@@ -78,11 +78,11 @@ final class DrainCommand extends AskCommand<Drain> {
         if (drain.deadline() == null && all(drain, "rests", "stays", "stuck")) {
             throw new CliException(
                     CliException.REFUSED,
-                    "VMs that cannot move still run on " + drain.host() + ": stop them, or give a --deadline");
+                    "VMs that cannot be migrated are still running on " + drain.host() + ": stop them, or set a --deadline");
         }
     }
 
-    /** Those that have moved between two looks, as small VMs do. */
+    /** Returns the VMs that migrated entirely between two polls, as small VMs do. */
     static List<String> goneUnseen(Drain before, Drain now) {
         Set<String> there = now.vms().stream().map(Leaving::name).collect(Collectors.toSet());
         return before.vms().stream()
@@ -98,7 +98,7 @@ final class DrainCommand extends AskCommand<Drain> {
                 .filter(moved::contains)
                 .collect(Collectors.joining(", "));
         if (!lost.isEmpty()) {
-            throw new CliException(CliException.REFUSED, lost + " moved to a host that is dead now: see 'stardust ps'");
+            throw new CliException(CliException.REFUSED, lost + " moved to a host that has since died: see 'stardust ps'");
         }
     }
 

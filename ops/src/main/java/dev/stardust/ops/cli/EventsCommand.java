@@ -21,11 +21,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "events",
         mixinStandardHelpOptions = true,
-        description = "Shows what has happened in the cluster, and who asked for it.")
+        description = "Show cluster events and who caused them.", footer = {"stardust events --follow", "stardust events web"})
 final class EventsCommand implements Callable<Integer> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** What each host tells without being asked for all. */
+    /** The number of events that each host returns unless all are requested. */
     private static final int LATEST = 100;
 
     @Mixin
@@ -34,18 +34,18 @@ final class EventsCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Parameters(paramLabel = "NAME", arity = "0..1", description = "only those of this VM or host")
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "Show only the events of this VM, host or deployment (default: all events).")
     private String name = "";
 
     @Option(
             names = {"-f", "--follow"},
-            description = "go on until Ctrl-C")
+            description = "Keep printing new events until Ctrl-C.")
     private boolean follow;
 
     @Option(
             names = {"-n", "--tail"},
             paramLabel = "N",
-            description = "the last so many (default 50)")
+            description = "Show the last N events (default: 50).")
     private int tail = 50;
 
     @Spec
@@ -54,7 +54,7 @@ final class EventsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (tail < 0) {
-            throw new CliException(CliException.USAGE, "--tail is 0 or more, not " + tail);
+            throw new CliException(CliException.USAGE, "--tail must be 0 or more, not " + tail);
         }
         ApiClient client = node.client();
         Events page = ask(client, tail > LATEST ? "all" : null);
@@ -65,11 +65,11 @@ final class EventsCommand implements Callable<Integer> {
         }
         page.silent().forEach(host -> CliContext.current()
                 .err()
-                .println("the events of " + host + " are missing: it is away, or runs an older Stardust"));
+                .println("the events of " + host + " are missing: the host is unreachable or runs an older version of Stardust"));
         if (all.isEmpty() && !name.isEmpty() && page.silent().isEmpty()) {
             spec.commandLine()
                     .getErr()
-                    .println("no event is kept of a VM, host or deployment named " + Printable.of(name));
+                    .println("no events are recorded for a VM, host or deployment named " + Printable.of(name));
         }
         all.sort(Comparator.comparing(event -> Instant.parse(event.time())));
         print(all.subList(Math.max(0, all.size() - tail), all.size()));
@@ -98,7 +98,7 @@ final class EventsCommand implements Callable<Integer> {
     }
 
     static String line(Event event) {
-        // A request names what it is about; an older node tells its route.
+        // The text of a request event already contains the name; from an older node, as part of the URL path.
         boolean named = event.text().contains("/" + event.name())
                 || (event.kind().equals("request") && event.text().contains(" " + event.name()));
         String name = event.name().isEmpty() || named ? "" : event.name() + " ";

@@ -15,12 +15,10 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "exec",
         mixinStandardHelpOptions = true,
-        description = {
-            "Runs a command in a VM's guest, by the agent there.",
-            "It gets the VM's environment. It runs as root in root's home directory unless -u or -w is given.",
-            "Its exit code is the command's (128 and the signal if one ended it), 127 if there is no such command, 126 if it"
-                    + " cannot be run, 125 if anything else went wrong."
-        })
+        description = {"Run a command in a running VM.", "The VM must run the guest agent. The command gets the VM's environment, and runs as root"
++ " in root's home directory unless -u or -w is given.", "The exit code is that of the command, or 128 plus the signal number if a signal killed it."
++ " It is 127 if the command was not found, 126 if it could not be run, and 125 for any other"
++ " error."}, footer = {"stardust exec web cat /etc/os-release", "stardust exec -it web sh"})
 final class ExecCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -30,13 +28,13 @@ final class ExecCommand implements Callable<Integer> {
 
     @Option(
             names = {"-d", "--detach"},
-            description = "only start it: it goes on by itself, and what it writes is dropped")
+            description = "Run the command in the background and discard its output.")
     private boolean detached;
 
-    @Parameters(index = "0", paramLabel = "VM")
+    @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Parameters(index = "1..*", arity = "1..*", paramLabel = "COMMAND", description = "the program and its arguments")
+    @Parameters(index = "1..*", arity = "1..*", paramLabel = "COMMAND", description = "Program to run, and its arguments.")
     private List<String> command;
 
     @Spec

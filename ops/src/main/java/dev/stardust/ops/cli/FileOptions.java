@@ -4,18 +4,18 @@ import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** How a deployment file treats VMs that are there. */
+/** Options of {@code deploy} and {@code plan} that control what happens to existing VMs. */
 final class FileOptions {
     @Option(
             names = "--prune",
-            description = "stop the deployment's VMs that the file has no more; their disks are kept")
+            description = "Stop the deployment's VMs that are no longer in the file. Their disks are kept.")
     private boolean prune;
 
     @Option(
             names = "--fresh-disk",
             paramLabel = "VM",
             split = ",",
-            description = "start this VM of the file with the disks of its images again; what it wrote is lost")
+            description = "Recreate this VM's disks from their images. All data that the VM wrote to them is lost." + " Repeatable.")
     private List<String> freshDisks = List.of();
 
     String query() {

@@ -19,14 +19,15 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Trees of files in a store. */
+/** The {@code stardust files} commands, which manage file trees in a local chunk store. */
 @Command(
         name = "files",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description =
-                "Trees of files in a store, each file for itself: small ones packed, what is alike stored once. They are"
-                        + " images of kind 'files': 'image ls', 'stats', 'scrub', 'rm' and 'gc' know them too.",
+                {"Store and read file trees in a local chunk store.", "Each file is stored separately: small files are packed together, and identical data is"
++ " stored once. A tree is an image of kind 'files', so 'image ls', 'stats', 'scrub', 'rm' and"
++ " 'gc' also apply to it."}, footer = "stardust files import --store ./store ./site",
         subcommands = {
             FilesCommand.Import.class,
             FilesCommand.ListFiles.class,
@@ -40,13 +41,14 @@ final class FilesCommand {
             name = "import",
             mixinStandardHelpOptions = true,
             description =
-                    "Stores the files of a folder, a tar (plain, gzip, zstd), an OCI image layout or what 'docker save'"
-                            + " writes, with owners, modes, times, links, devices and extended attributes.")
+                    {"Import a directory or archive as a file tree.", "SOURCE is a directory, a tar archive (plain, gzip or zstd), an OCI image layout or the"
++ " output of 'docker save'. Owners, modes, times, links, devices and extended attributes are"
++ " preserved."}, footer = "stardust files import --store ./store --name site ./public")
     static final class Import extends StoreAction {
-        @Option(names = "--name", paramLabel = "NAME", description = "the image's name (default: the source's)")
+        @Option(names = "--name", paramLabel = "NAME", description = "Name the new image (default: the name of SOURCE).")
         private String name;
 
-        @Parameters(paramLabel = "SOURCE", description = "a folder or a file")
+        @Parameters(paramLabel = "SOURCE", description = "Directory or archive to import.")
         private Path source;
 
         @Override
@@ -59,11 +61,11 @@ final class FilesCommand {
                     ? name
                     : full.getFileName().toString().replaceFirst("\\.(tgz|tar|tar\\.(gz|zst))$", "");
             if (image == null) {
-                throw new CliException(CliException.USAGE, "give it a --name");
+                throw new CliException(CliException.USAGE, "cannot derive an image name from " + source + ": set one with --name");
             }
             ImportResult result = local.importFiles(image, full);
             out().printf(
-                            "%s: %d names, %s in %d chunks, %d new, %s stored%n",
+                            "%s: %d entries, %s in %d chunks, %d new, %s stored%n",
                             image,
                             local.files(image).names(),
                             Units.bytes(result.sizeBytes()),
@@ -76,15 +78,15 @@ final class FilesCommand {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = "Lists the files of a tree: kind and mode, owner, group, bytes, time, path.")
+            description = {"List the files in a tree.", "The columns are type and mode, owner, group, size in bytes, modification time and path."}, footer = "stardust files ls --store ./store site /css")
     static final class ListFiles extends StoreAction {
         private static final DateTimeFormatter TIME =
                 DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss").withZone(ZoneOffset.UTC);
 
-        @Parameters(index = "0", paramLabel = "NAME", description = "the image")
+        @Parameters(index = "0", paramLabel = "NAME", description = "Name of the file tree image.")
         private String name;
 
-        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "only this and what is in it")
+        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "List only this file or directory (default: the whole tree).")
         private String path;
 
         @Override
@@ -119,15 +121,15 @@ final class FilesCommand {
             name = "cat",
             mixinStandardHelpOptions = true,
             description =
-                    "Writes a file of a tree to stdout; or, by its BLAKE3, a small file of any tree of the store.")
+                    {"Write a file from a tree to standard output.", "With --hash, the file is looked up in all trees of the store."}, footer = "stardust files cat --store ./store site /index.html")
     static final class Cat extends StoreAction {
-        @Option(names = "--hash", paramLabel = "HEX", description = "the BLAKE3 of a small file (up to 16 KiB)")
+        @Option(names = "--hash", paramLabel = "HEX", description = "Find the file by its BLAKE3 hash instead of NAME and PATH. Works for files up to 16 KiB.")
         private String hash;
 
-        @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = "the image")
+        @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = "Name of the file tree image.")
         private String name;
 
-        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "the file")
+        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "Path of the file in the tree.")
         private String path;
 
         @Override
@@ -135,18 +137,18 @@ final class FilesCommand {
             try (OutputStream to = stdout()) {
                 if (hash != null) {
                     if (!hash.matches("[0-9a-f]{64}")) {
-                        throw new CliException(CliException.USAGE, "--hash takes 64 digits of hex");
+                        throw new CliException(CliException.USAGE, "--hash must be 64 lowercase hexadecimal digits");
                     }
                     local.copyFile(hash, to);
                     return;
                 }
                 if (name == null || path == null) {
-                    throw new CliException(CliException.USAGE, "name an image and a path in it, or a --hash");
+                    throw new CliException(CliException.USAGE, "specify an image NAME and a PATH in it, or --hash");
                 }
                 TreeImage tree = local.files(name);
                 TreeEntry file = tree.find(path);
                 if (!file.isFile()) {
-                    throw new CliException(CliException.USAGE, path + " is no regular file");
+                    throw new CliException(CliException.USAGE, path + " is not a regular file");
                 }
                 tree.copy(file, to);
             }
@@ -156,12 +158,12 @@ final class FilesCommand {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Writes a tree as a tar, which 'tar --xattrs --xattrs-include=*' unpacks as it was.")
+            description = {"Export a file tree as a tar archive.", "To restore all metadata, unpack it with 'tar --xattrs --xattrs-include=*'."}, footer = "stardust files export --store ./store site site.tar")
     static final class Export extends StoreAction {
-        @Parameters(index = "0", paramLabel = "NAME", description = "the image")
+        @Parameters(index = "0", paramLabel = "NAME", description = "Name of the file tree image.")
         private String name;
 
-        @Parameters(index = "1", paramLabel = "TAR", description = "the file to be made, or '-' for stdout")
+        @Parameters(index = "1", paramLabel = "TAR", description = "Tar file to create, or - for standard output.")
         private Path target;
 
         @Override

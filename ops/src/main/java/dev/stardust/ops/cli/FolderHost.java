@@ -9,17 +9,17 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** Keeps a VM with a folder of this machine on this machine. */
+/** Pins a VM that mounts a host directory to the machine on which the CLI runs. */
 final class FolderHost {
     private static final int LOOKS = 3;
 
     private FolderHost() {}
 
     /**
-     * Has a VM that has one run on the host of the node that is asked.
+     * If the VM mounts a host directory, sets its host to that of the connected node.
      *
-     * @param vm what the API takes
-     * @throws CliException if that is another machine, or the VM is to run on another
+     * @param vm the API request for the VM
+     * @throws CliException if the node is on another machine, or if another host was requested
      */
     static void choose(ApiClient client, Map<String, Object> vm) {
         Object folder = ((List<?>) vm.getOrDefault("volumes", List.of()))
@@ -34,24 +34,25 @@ final class FolderHost {
         if (!isHere(client, Path.of(folder.toString()))) {
             throw refused(
                     folder,
-                    "the node " + client.address()
-                            + " is on another, or may not read it: run the command on the node's host");
+                    "the node at " + client.address() + " runs on another machine or may not read it. Run this command on the node's host");
         }
         String here = client.ask(Nodes.SELF, null).name();
         Object wanted = vm.putIfAbsent("host", here);
         if (wanted != null && !wanted.equals(here)) {
-            throw refused(folder, "the VM is to run on " + wanted + ": leave --host out");
+            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host");
         }
     }
 
     private static CliException refused(Object folder, String why) {
         return new CliException(
                 CliException.REFUSED,
-                "the folder " + folder + " is on this machine, and " + why
-                        + ", or take a volume ('-v NAME:/path') and 'stardust cp'");
+                "cannot share the directory " + folder + ": it is on this machine, but " + why + ", or use a volume ('-v NAME:/path') and 'stardust cp'");
     }
 
-    /** By the folder itself, not by addresses: a tunnel's end is here, and its node is elsewhere. */
+    /**
+     * Checks whether the node sees the same directory. Addresses cannot show that: a tunnel makes a remote node look
+     * local.
+     */
     private static boolean isHere(ApiClient client, Path folder) {
         try {
             for (int look = 0; look < LOOKS; look++) {
@@ -60,13 +61,13 @@ final class FolderHost {
                 if (found.upload() == null) {
                     return true;
                 }
-                client.ask(Uploads.REMOVE, null, found.upload()); // Perhaps somebody wrote there meanwhile.
+                client.ask(Uploads.REMOVE, null, found.upload()); // Retry: the directory may have just been modified.
             }
             return false;
         } catch (NoSuchFileException e) {
-            throw new CliException(CliException.NOT_FOUND, "there is no folder " + folder + ": make it first");
+            throw new CliException(CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");
         } catch (IOException e) {
-            throw new CliException(CliException.NOT_FOUND, "cannot read the folder " + folder + ": " + e.getMessage());
+            throw new CliException(CliException.NOT_FOUND, "cannot read the directory " + folder + ": " + e.getMessage());
         }
     }
 }

@@ -4,7 +4,7 @@ import dev.stardust.ops.resource.Vms.Going;
 import java.io.PrintWriter;
 import java.util.function.Consumer;
 
-/** Tells of a round of a migration that lasts: at once, and then with each tenth of it. */
+/** Prints the progress of a long pre-copy round of a migration: once at first, then every 10 %. */
 final class GoingRound implements Consumer<Going> {
     private static final int STEP_PERCENT = 10;
 
@@ -15,7 +15,7 @@ final class GoingRound implements Consumer<Going> {
         this.err = err;
     }
 
-    /** @param now null while none is known */
+    /** @param now the current round's progress, or null if it is unknown */
     @Override
     public void accept(Going now) {
         if (now == null
@@ -24,8 +24,7 @@ final class GoingRound implements Consumer<Going> {
             return;
         }
         told = now;
-        err.println("round " + now.round() + " is at " + now.percent() + " %, about " + Units.duration(now.leftMs())
-                + " more");
+        err.println("round " + now.round() + " is at " + now.percent() + " %, about " + Units.duration(now.leftMs()) + " left");
         err.flush();
     }
 }

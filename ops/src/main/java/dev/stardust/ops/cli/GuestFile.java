@@ -12,7 +12,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.UUID;
 
-/** A file in a guest, by the node's API. */
+/** Copies one file to or from a VM through the node's API. Used with older guest agents. */
 final class GuestFile {
     private static final int PART_BYTES = 64 << 10;
     private static final int PERMISSIONS = 0777;
@@ -28,10 +28,10 @@ final class GuestFile {
         this.path = path;
     }
 
-    /** Makes it a copy of a file of here. */
+    /** Copies a local file into the guest. */
     void upload(Path file) throws IOException {
         if (!Files.isRegularFile(file)) {
-            throw new CliException(CliException.USAGE, file + " is no regular file");
+            throw new CliException(CliException.USAGE, file + " is not a regular file");
         }
         long size = Files.size(file);
         Guests.Copy order = new Guests.Copy(
@@ -49,10 +49,10 @@ final class GuestFile {
             for (long at = begin; at < size; at += part.position()) {
                 part.clear().limit((int) Math.min(PART_BYTES, size - at));
                 while (part.hasRemaining() && in.read(part, at + part.position()) > 0) {
-                    // Until the part is whole.
+                    // Read until the buffer is full.
                 }
                 if (part.hasRemaining()) {
-                    throw new CliException(CliException.CONFLICT, file + " has become shorter meanwhile");
+                    throw new CliException(CliException.CONFLICT, file + " was truncated during the copy: try again");
                 }
                 put(at, Arrays.copyOf(part.array(), part.position()));
                 bar.to(at + part.position(), size);
@@ -62,7 +62,7 @@ final class GuestFile {
         step("leave", 0, null);
     }
 
-    /** Zeros are left out: the guest's file has holes there. */
+    /** Skips parts that are all zeros; they become holes in the guest's file. */
     private void put(long offset, byte[] bytes) {
         for (byte b : bytes) {
             if (b != 0) {
@@ -72,11 +72,11 @@ final class GuestFile {
         }
     }
 
-    /** Makes a file of here a copy of it. */
+    /** Copies the guest's file to a local file. */
     void download(Path file) throws IOException {
         Path parent = file.toAbsolutePath().getParent();
         if (!Files.isDirectory(parent)) {
-            throw new CliException(CliException.NOT_FOUND, "there is no folder " + parent);
+            throw new CliException(CliException.NOT_FOUND, "the directory " + parent + " does not exist");
         }
         Guests.Part known = fetched();
         long size = known.size();
@@ -105,7 +105,7 @@ final class GuestFile {
         step("leave", 0, null);
     }
 
-    /** Writes what is in it. */
+    /** Writes the file's content to {@code out}. */
     void write(OutputStream out) throws IOException {
         long size = fetched().size();
         long[] at = {0};
@@ -131,7 +131,7 @@ final class GuestFile {
         return awaitGuest();
     }
 
-    /** Until the guest has the file, or the host has the guest's. */
+    /** Waits until the transfer between the VM's host and the guest is complete. */
     private Guests.Part awaitGuest() {
         Guests.Part state = step("finish", 0, null);
         while (!state.done()) {
@@ -140,7 +140,7 @@ final class GuestFile {
         return state;
     }
 
-    /** Takes a part of a file. */
+    /** Receives one part of a file. */
     private interface Part {
         void at(long offset, byte[] data) throws IOException;
     }
@@ -151,7 +151,7 @@ final class GuestFile {
             long offset = answer.offset();
             byte[] data = answer.data();
             if (offset < at || offset > size - data.length || (data.length == 0 && offset != size)) {
-                throw new CliException(CliException.INTERNAL, "the node sends a part at " + offset + " of " + size);
+                throw new CliException(CliException.INTERNAL, "the node sent an invalid part of the file, at offset " + offset + " of " + size + " bytes");
             }
             if (data.length > 0) {
                 part.at(offset, data);

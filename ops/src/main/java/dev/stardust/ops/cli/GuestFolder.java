@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** A folder in a guest: what is in it goes through a tar at both ends. */
+/** Copies a directory to or from a VM by running tar on both sides. Used with older guest agents. */
 final class GuestFolder {
     private final ApiClient client;
     private final String vm;
@@ -22,7 +22,7 @@ final class GuestFolder {
         this.path = path;
     }
 
-    /** Puts what is in a folder of here there; the folder is made if it is missing. */
+    /** Copies the contents of a local directory into the guest directory, which is created if needed. */
     void upload(Path folder) throws IOException {
         inGuest(List.of("mkdir", "-p", path), null, new ByteArrayOutputStream());
         try (LocalTar tar = new LocalTar("-C", folder.toString(), "-cf", "-", ".")) {
@@ -32,7 +32,7 @@ final class GuestFolder {
         }
     }
 
-    /** Puts what is there into a folder of here, which is made if it is missing. */
+    /** Copies the contents of the guest directory into a local directory, which is created if needed. */
     void download(Path folder) throws IOException {
         Files.createDirectories(folder);
         try (LocalTar tar = new LocalTar("-C", folder.toString(), "--no-same-owner", "-xf", "-")) {
@@ -47,7 +47,7 @@ final class GuestFolder {
         try {
             int code = tar.waitFor();
             if (code != 0) {
-                throw new CliException(CliException.REFUSED, "tar failed here with code " + code);
+                throw new CliException(CliException.REFUSED, "tar failed on this machine with exit code " + code);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -67,15 +67,12 @@ final class GuestFolder {
         if (end.code() == 127 && !end.error().isEmpty()) {
             throw new CliException(
                     CliException.REFUSED,
-                    "the guest of " + vm + " has no " + program + ", which folders need: copy files one by one");
+                    "cannot copy a directory: VM " + vm + " has no " + program + " program. Copy the files one by one");
         }
         if (end.code() != 0 || !end.error().isEmpty()) {
             throw new CliException(
                     CliException.REFUSED,
-                    program + " failed in the guest of " + vm + " with code " + end.code() + ": "
-                            + (end.error().isEmpty()
-                                    ? errors.toString(StandardCharsets.UTF_8).strip()
-                                    : end.error()));
+                    program + " failed in VM " + vm + " with exit code " + end.code() + ": " + (end.error().isEmpty() ? errors.toString(StandardCharsets.UTF_8).strip() : end.error()));
         }
     }
 }

@@ -6,78 +6,77 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Option;
 
-/** Options of {@code run} that say what a guest is like beside its command, as those of container tools. */
+/** Docker-style options of {@code run} that configure the guest, such as its host name, DNS servers and entrypoint. */
 final class GuestOptions {
     @Option(
             names = "--entrypoint",
             paramLabel = "PROGRAM",
-            description = "run this in place of the image's entry point; the words behind IMAGE are its arguments")
+            description = "Override the image's entrypoint. The arguments after IMAGE are passed to this program.")
     private String entrypoint;
 
-    @Option(names = "--hostname", paramLabel = "NAME", description = "the guest's host name (default: the VM's name)")
+    @Option(names = "--hostname", paramLabel = "NAME", description = "Set the guest's host name (default: the VM's name).")
     private String hostname;
 
     @Option(
             names = "--add-host",
             paramLabel = "NAME:ADDRESS",
-            description = "an entry of the guest's /etc/hosts; host-gateway is the address of its way out (repeatable)")
+            description = "Add an entry to the guest's /etc/hosts. The address host-gateway stands for the guest's" + " default gateway. Repeatable.")
     private List<String> hosts = List.of();
 
-    @Option(names = "--dns", paramLabel = "ADDRESS", description = "a name server for the guest (repeatable)")
+    @Option(names = "--dns", paramLabel = "ADDRESS", description = "Set a DNS server for the guest. Repeatable.")
     private List<String> dns = List.of();
 
-    @Option(names = "--read-only", description = "the command cannot write to the root, only to volumes and --tmpfs")
+    @Option(names = "--read-only", description = "Make the root file system read-only for the command. Volumes and --tmpfs mounts stay writable.")
     private boolean readOnly;
 
     @Option(
             names = "--tmpfs",
             paramLabel = "/path[:OPTIONS]",
-            description = "a folder in memory, with options as mount has them, like size=64m,exec (repeatable)")
+            description = "Mount a tmpfs, with optional mount options such as size=64m,exec. Repeatable.")
     private List<String> tmpfs = List.of();
 
-    @Option(names = "--init", description = "a first process that collects orphans: there always is one")
+    @Option(names = "--init", description = "Accepted for Docker compatibility. The guest always has an init process that reaps orphans.")
     private boolean init;
 
     @Option(
             names = {"-l", "--label"},
             paramLabel = "NAME[=TEXT]",
-            description = "a note on the VM, for 'ps --filter' and 'inspect' (repeatable)")
+            description = "Set a label on the VM, for use with 'ps --filter' and 'inspect'. Repeatable.")
     private List<String> labels = List.of();
 
     @Option(
             names = "--stop-signal",
             paramLabel = "SIGNAL",
-            description = "what asks the command to end (default: the image's, else SIGTERM)")
+            description = "Send this signal to stop the command (default: the image's stop signal, else SIGTERM).")
     private String stopSignal;
 
     @Option(
             names = "--stop-timeout",
             paramLabel = "SECONDS",
-            description = "how long it may take to end then (default: 10)")
+            description = "Wait this many seconds after the stop signal before killing the command (default: 10).")
     private Integer stopTimeoutS;
 
     @Option(
             names = "--disk-size",
             paramLabel = "SIZE",
             description =
-                    "size of the first disk, of which only what is written takes room (default: the image's, and at least"
-                            + " 10GiB where its root can use that)")
+                    "Set the size of the first disk, such as 20GiB. Only written data uses space (default: the" + " image's size, but at least 10GiB if its root file system can grow).")
     private String diskSize;
 
-    /** Refuses these where no image is started. */
+    /** Whether any of these options was given. */
     boolean given() {
         Map<String, Object> vm = new LinkedHashMap<>();
         addTo(vm, List.of());
         return init || !vm.isEmpty();
     }
 
-    /** Adds what the API takes of these, and of the words that were typed behind the image. */
+    /** Adds these options, and the arguments after the image name, to an API request. */
     void addTo(Map<String, Object> vm, List<String> words) {
         if (entrypoint != null) {
             List<String> command = new ArrayList<>(entrypoint.isEmpty() ? List.of() : List.of(entrypoint));
             command.addAll(words);
             if (command.isEmpty()) {
-                throw new CliException(CliException.USAGE, "--entrypoint '' leaves nothing to run: name a command");
+                throw new CliException(CliException.USAGE, "--entrypoint '' leaves nothing to run: add a COMMAND after the image");
             }
             vm.put("command", command);
         } else if (!words.isEmpty()) {
@@ -101,7 +100,7 @@ final class GuestOptions {
         for (String text : texts) {
             String[] parts = text.split(between, 2);
             if (parts[0].isEmpty() || (both && parts.length == 1)) {
-                throw new CliException(CliException.USAGE, option + " has a name and a text, not '" + text + "'");
+                throw new CliException(CliException.USAGE, option + " must be " + (both ? "NAME:ADDRESS" : "NAME or NAME=TEXT") + ", not '" + text + "'");
             }
             pairs.put(parts[0], parts.length == 1 ? "" : parts[1]);
         }

@@ -14,9 +14,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
-/** The agent of a guest, which runs itself there once more, as a command. */
+/** Runs the guest agent's binary as a command inside a VM, to pack or unpack files for {@code stardust cp}. */
 final class GuestProgram implements AgentCommand.Program {
-    /** In a process of the agent that is about to become another program this is the agent, wherever its file is. */
+    /** In a process forked by the agent, this path is the agent's binary, wherever that is installed. */
     private static final String ITSELF = "/proc/self/exe";
 
     private static final int BUFFER_BYTES = 256 << 10;
@@ -29,7 +29,7 @@ final class GuestProgram implements AgentCommand.Program {
     private final ByteArrayOutputStream errors = new ByteArrayOutputStream();
     private final CompletableFuture<SessionClient.End> end = new CompletableFuture<>();
 
-    /** The agent there is older than copies by commands. */
+    /** The guest agent is too old to pack and unpack files. */
     static final class TooOldException extends IOException {
         private static final long serialVersionUID = 1L;
     }
@@ -40,7 +40,6 @@ final class GuestProgram implements AgentCommand.Program {
         this.input = session.input();
     }
 
-    /** Starts it. */
     static GuestProgram start(ApiClient client, String vm, List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(ITSELF));
         command.addAll(arguments);
@@ -53,7 +52,7 @@ final class GuestProgram implements AgentCommand.Program {
         return program;
     }
 
-    /** The command that starts another one, and ends once that runs. */
+    /** Wraps a command so that it starts in the background and the session ends as soon as it runs. */
     static List<String> behind(List<String> command) {
         List<String> all = new ArrayList<>(List.of(ITSELF, "--behind"));
         all.addAll(command);
@@ -98,8 +97,7 @@ final class GuestProgram implements AgentCommand.Program {
         if (how.code() == 0 && how.error().isEmpty()) {
             return "";
         }
-        return "in the guest of " + vm + ": "
-                + (!how.error().isEmpty() ? how.error() : said.isEmpty() ? "it ended with code " + how.code() : said);
+        return "in VM " + vm + ": " + (!how.error().isEmpty() ? how.error() : said.isEmpty() ? "the guest agent exited with code " + how.code() : said);
     }
 
     @Override

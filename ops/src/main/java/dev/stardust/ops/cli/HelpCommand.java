@@ -9,9 +9,9 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /** Unlike picocli's own help command, this one follows nested commands and short forms. */
-@Command(name = "help", mixinStandardHelpOptions = true, description = "Show the help of a command.")
+@Command(name = "help", mixinStandardHelpOptions = true, description = "Show the help of a command.", footer = "stardust help volume create")
 final class HelpCommand implements Callable<Integer> {
-    @Parameters(paramLabel = "COMMAND", arity = "0..*", description = "Name the command, for example: volume create.")
+    @Parameters(paramLabel = "COMMAND", arity = "0..*", description = "Command to describe, such as 'volume create' (default: list all commands).")
     private List<String> names = List.of();
 
     @Spec

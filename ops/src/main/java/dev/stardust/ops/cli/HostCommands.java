@@ -7,13 +7,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** What {@code stardust node} does to hosts. */
+/** The {@code stardust node} subcommands that end a drain or remove a host. */
 final class HostCommands {
     private HostCommands() {}
 
-    @Command(name = "ready", mixinStandardHelpOptions = true, description = "Ends a drain: the host gets VMs again.")
+    @Command(name = "ready", mixinStandardHelpOptions = true, description = "End a drain, so that the host accepts VMs again.", footer = "stardust node ready node-2")
     static final class Ready extends AskCommand<Named> {
-        @Parameters(paramLabel = "HOST")
+        @Parameters(paramLabel = "HOST", description = "Name of the host.")
         private String host;
 
         @Override
@@ -30,7 +30,8 @@ final class HostCommands {
     @Command(
             name = "leave",
             mixinStandardHelpOptions = true,
-            description = "Has the node talked to hand over its chunks and its vote, and end for good.")
+            description = {"Remove a running node from the cluster.", "The node that leaves is the one you connect to (see --node). Its chunks and its Raft vote"
++ " move to other nodes first, and then it exits."}, footer = "stardust node leave --node 10.0.0.2:7700")
     static final class Leave extends AskCommand<Named> {
         @Parameters(arity = "0..1", hidden = true)
         private String host;
@@ -40,25 +41,25 @@ final class HostCommands {
             if (host != null) {
                 throw new CliException(
                         CliException.USAGE,
-                        "the node that is talked to leaves: name it by --node, with its address of 'stardust node ls'");
+                        "'node leave' takes no host name: choose the node with --node HOST:PORT, using its address" + " from 'stardust node ls'");
             }
             return Jobs.run(client, Nodes.LEAVE, null, "chunks", state -> {});
         }
 
         @Override
         void show(PrintWriter out, Named answer) {
-            out.println(answer.name() + " has left; its data folder can be deleted once its node has ended");
+            out.println(answer.name() + " has left the cluster; you can delete its data directory once its node has exited");
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Remove a permanently lost host.")
+    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Remove a permanently lost host from the cluster.", footer = "stardust node rm node-2")
     static final class Remove extends AskCommand<Nodes.Removed> {
-        @Parameters(paramLabel = "HOST")
+        @Parameters(paramLabel = "HOST", description = "Name of the host.")
         private String host;
 
         @Option(
                 names = {"-f", "--force"},
-                description = "give up what only it has: VMs, volumes, chunks")
+                description = "Remove the host even if VMs, volumes or chunks exist only there. They are lost.")
         private boolean force;
 
         @Override

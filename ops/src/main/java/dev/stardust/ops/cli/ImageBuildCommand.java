@@ -23,13 +23,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "build",
         mixinStandardHelpOptions = true,
-        description = "Builds an image that starts, on this host, and imports it by a node of this host.",
+        description = {"Build a bootable Debian or BusyBox image.", "The image is built on this machine and then imported into the cluster."}, footer = "stardust image build busybox",
         subcommands = {ImageBuildCommand.Debian.class, ImageBuildCommand.Busybox.class})
 final class ImageBuildCommand {
-    /** Where an image's root is that is a filesystem of a whole disk. */
+    /** The root device of an image whose file system fills the whole disk. */
     private static final String WHOLE_DISK = "/dev/vda";
 
-    /** What all images have in common. */
+    /** Base class that builds an image locally and imports it. */
     abstract static class Build implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -37,13 +37,13 @@ final class ImageBuildCommand {
         @Mixin
         private OutputOptions output;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "the image's name (default: what it is)")
+        @Option(names = "--name", paramLabel = "NAME", description = "Name the new image (default: debian or busybox, after the subcommand).")
         private String name;
 
         @Option(
                 names = "--kernel",
                 paramLabel = "NAME",
-                description = "start it with this kernel ('stardust kernel ls')")
+                description = "Boot the image with this kernel from 'stardust kernel ls' (default: as described above).")
         private String kernel;
 
         @Spec
@@ -57,10 +57,10 @@ final class ImageBuildCommand {
             this.shell = shell;
         }
 
-        /** Makes the image; {@code work} is an empty folder that goes afterwards. */
+        /** Builds the image file. {@code work} is an empty directory that is deleted afterwards. */
         abstract Path make(Path work) throws IOException;
 
-        /** The kernel that it starts with when none is named; null for the default one. */
+        /** The kernel to use without {@code --kernel}, or null for the cluster's default kernel. */
         abstract String usualKernel(ApiClient client) throws IOException;
 
         @Override
@@ -79,7 +79,7 @@ final class ImageBuildCommand {
             return 0;
         }
 
-        /** Tells a human who waits. */
+        /** Prints a progress message. */
         final void say(String text) {
             spec.commandLine().getErr().println(text);
             spec.commandLine().getErr().flush();
@@ -100,12 +100,12 @@ final class ImageBuildCommand {
             return boot;
         }
 
-        /** Before minutes are spent on it. */
+        /** Checks the name before the build, which can take minutes. */
         private static void requireNew(ApiClient client, String image) {
             for (JsonNode each : client.tree(Images.LIST, null, "")) {
                 if (each.path("name").asText().equals(image)) {
                     throw new CliException(
-                            CliException.CONFLICT, "there is an image " + image + " already: choose another --name");
+                            CliException.CONFLICT, "image " + image + " already exists: choose another --name");
                 }
             }
         }
@@ -117,7 +117,7 @@ final class ImageBuildCommand {
             if (!names.contains(kernel)) {
                 throw new CliException(
                         CliException.NOT_FOUND,
-                        "there is no kernel " + kernel + "; there are " + String.join(", ", names));
+                        "there is no kernel " + kernel + "; available kernels: " + String.join(", ", names));
             }
         }
     }
@@ -125,22 +125,21 @@ final class ImageBuildCommand {
     @Command(
             name = "debian",
             mixinStandardHelpOptions = true,
-            description = "Debian's smallest set of packages with networks, processes and HTTPS (iproute2, procps,"
-                    + " ca-certificates) and Debian's newest kernel for virtual machines. Needs mmdebstrap and"
-                    + " e2fsprogs; fakeroot too for who is not root.")
+            description = {"Build a minimal Debian image.", "It includes iproute2, procps and ca-certificates, and boots with Debian's latest cloud"
++ " kernel. Requires mmdebstrap and e2fsprogs, and fakeroot unless you are root."}, footer = "stardust image build debian --packages curl,git")
     static final class Debian extends Build {
         @Option(
                 names = "--suite",
                 paramLabel = "SUITE",
                 defaultValue = DebianImage.USUAL_SUITE,
-                description = "Debian's suite (default ${DEFAULT-VALUE})")
+                description = "Use this Debian release (default: ${DEFAULT-VALUE}).")
         private String suite;
 
         @Option(
                 names = "--packages",
                 paramLabel = "NAME",
                 split = ",",
-                description = "more packages that are installed, with commas between them")
+                description = "Install these additional packages, separated by commas.")
         private List<String> packages = List.of();
 
         @Option(
@@ -148,7 +147,7 @@ final class ImageBuildCommand {
                 paramLabel = "SIZE",
                 defaultValue = "2GiB",
                 converter = Bytes.class,
-                description = "size of its disk; what nobody writes to takes no room (default ${DEFAULT-VALUE})")
+                description = "Set the disk size. Only written data uses space (default: ${DEFAULT-VALUE}).")
         private long sizeBytes;
 
         Debian() {
@@ -162,7 +161,7 @@ final class ImageBuildCommand {
             DebianImage image = image(all);
             if (!Files.exists(image.cached())) {
                 DebianImage.requireTools();
-                say("making a Debian root filesystem; this takes a minute or so");
+                say("building a Debian root file system; this takes about a minute");
             }
             return image.make();
         }
@@ -185,16 +184,16 @@ final class ImageBuildCommand {
             name = "busybox",
             mixinStandardHelpOptions = true,
             description =
-                    "A system of a few MiB: Debian's static busybox with all its programs. It starts with the default"
-                            + " kernel; if there is none, Debian's newest for virtual machines is imported. Needs e2fsprogs;"
-                            + " fakeroot too for who is not root.")
+                    {"Build a BusyBox image of a few MiB.", "It contains Debian's static BusyBox and boots with the default kernel. If there is no"
++ " default kernel, Debian's latest cloud kernel is imported. Requires e2fsprogs, and fakeroot"
++ " unless you are root."}, footer = "stardust image build busybox")
     static final class Busybox extends Build {
         @Option(
                 names = "--size",
                 paramLabel = "SIZE",
                 defaultValue = "256MiB",
                 converter = Bytes.class,
-                description = "size of its disk; what nobody writes to takes no room (default ${DEFAULT-VALUE})")
+                description = "Set the disk size. Only written data uses space (default: ${DEFAULT-VALUE}).")
         private long sizeBytes;
 
         Busybox() {

@@ -16,7 +16,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "image",
         mixinStandardHelpOptions = true,
-        description = "Imports and builds disk images, lists them, shows what can be booted from them.",
+        description = "Pull, import, build and manage images.", footer = {"stardust image pull debian:12", "stardust image ls"},
         subcommands = {
             ImageImportCommand.class,
             ImageLoadCommand.class,
@@ -36,7 +36,7 @@ import picocli.CommandLine.Spec;
             ImageScrubCommand.class
         })
 final class ImageCommand {
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "Lists the images.")
+    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List images.", footer = "stardust image ls")
     static final class Ls extends AskCommand<JsonNode> {
         @Mixin
         private StoreOption store;
@@ -77,8 +77,8 @@ final class ImageCommand {
             name = "rm",
             mixinStandardHelpOptions = true,
             description =
-                    "Removes images; VMs that were made of them keep their disks. Of a store, 'image gc' gives the"
-                            + " space of removed ones back.")
+                    {"Remove images.", "VMs that were created from them keep their disks. In a local chunk store, run 'stardust"
++ " image gc' afterwards to free the space."}, footer = "stardust image rm debian-12")
     static final class Remove implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -86,7 +86,7 @@ final class ImageCommand {
         @Mixin
         private StoreOption store;
 
-        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the images")
+        @Parameters(arity = "1..*", paramLabel = "NAME", description = "Images to remove.")
         private List<String> names;
 
         @Spec

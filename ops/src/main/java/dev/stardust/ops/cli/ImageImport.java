@@ -7,22 +7,21 @@ import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** Imports an image by a node. */
+/** Imports an image into the cluster through a node. */
 final class ImageImport {
     private ImageImport() {}
 
     /**
-     * Imports it.
+     * Imports a file or directory and returns the node's response.
      *
-     * @param file on this machine; it is sent if the node cannot read it
-     * @param boot how it is to start, or null for what its own files say
-     * @return what the node answers
+     * @param file a local path; it is uploaded if the node cannot read it
+     * @param boot the boot configuration, or null to detect it from the image
      */
     static JsonNode byNode(ApiClient client, String name, Path file, Map<String, Object> boot) {
         return Upload.to(client, file, name, path -> byNode(client, name, path, boot));
     }
 
-    /** Imports what comes from there. */
+    /** Imports the content of a stream. */
     static JsonNode byNode(ApiClient client, String name, InputStream in, Map<String, Object> boot) {
         return Upload.to(client, in, name, path -> byNode(client, name, path, boot));
     }
@@ -32,7 +31,7 @@ final class ImageImport {
         return Jobs.await(client, client.tree(Images.IMPORT, image, ""), name, state -> {});
     }
 
-    /** Tells what was imported, and how it starts if it does. */
+    /** Prints the result of an import, including how the image boots. */
     static void show(PrintWriter out, String name, JsonNode imported) {
         out.printf(
                 "%s: %s in %d chunks, %d new, %s stored%s%n",
@@ -43,7 +42,7 @@ final class ImageImport {
                 Units.bytes(imported.path("storedBytes").asLong()),
                 imported.path("sha256").asText().replaceFirst("^(?=.)", ", sha256 "));
         if (imported.path("boot").isObject()) {
-            out.printf("%s: starts with %s%n", name, BootText.of(imported.path("boot")));
+            out.printf("%s: boots with %s%n", name, BootText.of(imported.path("boot")));
         }
         for (JsonNode note : imported.path("notes")) {
             out.printf("%s: %s%n", name, Printable.of(note.asText()));

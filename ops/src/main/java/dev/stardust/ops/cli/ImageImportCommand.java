@@ -18,12 +18,12 @@ import picocli.CommandLine.Spec;
         name = "import",
         mixinStandardHelpOptions = true,
         description =
-                "Imports a disk image (raw, ISO, qcow2, VMDK, VDI, VHD(X) or OVA; tars, images of containers and folders as an ext4): chunked,"
-                        + " deduplicated, compressed; spread over the ring by a node, or"
-                        + " with --store into a folder, without any node. A disk with a kernel and initrd in it, and an image of a"
-                        + " container, can be started afterwards.")
+                {"Import a disk image, archive or directory as an image.", "Disk formats are raw, ISO, qcow2, VMDK, VDI, VHD, VHDX and OVA. Tar archives, container"
++ " images and directories are converted to ext4. Container images and disks that contain a"
++ " kernel and an initrd are bootable.", "The data is split into chunks, deduplicated, compressed and distributed over the cluster."
++ " With --store it goes into a local chunk store instead."}, footer = {"stardust image import --name debian debian-12.qcow2", "stardust image import --store ./store disk.raw"})
 final class ImageImportCommand implements Callable<Integer> {
-    /** What says how a file is made, and nothing of what it is. */
+    /** Format and compression suffixes, which are removed from the default image name. */
     private static final String ENDING =
             "(?i)(\\.(raw|img|ext4|qcow2?|vmdk|vdi|vhdx?|ova|tar|tgz|txz|tbz2?))?(\\.(gz|zst|xz|bz2|zip))?$";
 
@@ -33,7 +33,7 @@ final class ImageImportCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "the image's name (default: the file's)")
+    @Option(names = "--name", paramLabel = "NAME", description = "Name the new image (default: derived from the file name).")
     private String name;
 
     @Mixin
@@ -44,13 +44,13 @@ final class ImageImportCommand implements Callable<Integer> {
 
     @Option(
             names = "--sha256",
-            description = "with --store: take the SHA-256 of the whole image too (a node always does)")
+            description = "With --store, also compute the SHA-256 of the whole image. A node always does this.")
     private boolean sha256;
 
     @Parameters(
             paramLabel = "FILE",
             description =
-                    "a file or folder of this machine, sent to the node if that cannot read it; '-' for what comes from stdin")
+                    "Local file or directory, or - for standard input. It is uploaded if the node cannot read" + " it directly.")
     private Path file;
 
     @Spec
@@ -64,10 +64,10 @@ final class ImageImportCommand implements Callable<Integer> {
         }
         if (store.isGiven() && boot.isGiven()) {
             throw new CliException(
-                    CliException.USAGE, "how an image starts is known to clusters only: leave that out with --store");
+                    CliException.USAGE, "boot options apply only to images in a cluster: omit them with --store");
         }
         if (stdin && name == null) {
-            throw new CliException(CliException.USAGE, "what comes from stdin needs a --name");
+            throw new CliException(CliException.USAGE, "an image from standard input needs a --name");
         }
         String image = name != null ? name : nameOf(file);
         JsonNode r;
@@ -83,7 +83,7 @@ final class ImageImportCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** A node takes fewer letters than files have in their names. */
+    /** Derives the default image name. A cluster allows fewer characters in names than a file system does. */
     private String nameOf(Path named) {
         String plain =
                 named.toAbsolutePath().normalize().getFileName().toString().replaceFirst(ENDING, "");

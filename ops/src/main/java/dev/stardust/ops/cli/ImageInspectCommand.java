@@ -27,9 +27,9 @@ import picocli.CommandLine.Spec;
         name = "inspect",
         mixinStandardHelpOptions = true,
         description =
-                "Shows what in an ISO image can be booted: its boot entries, and what its boot loaders would start;"
-                        + " of a kernel, how it can be booted. Needs no node. Of an image of the cluster, how it starts,"
-                        + " what it was made of and who uses it.")
+                {"Show details of an image, an ISO file or a kernel file.", "For an image, this shows how it boots, where it came from and what uses it. For an ISO"
++ " file, it shows the boot entries and boot menus. For a kernel file, it shows the supported"
++ " boot protocols. Files are inspected without a node."}, footer = {"stardust image inspect debian-12", "stardust image inspect ./alpine.iso"})
 final class ImageInspectCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
@@ -40,7 +40,7 @@ final class ImageInspectCommand implements Callable<Integer> {
     @Mixin
     private ImagePlace place;
 
-    @Parameters(paramLabel = "FILE|IMAGE", description = "a local file, or the name of an image")
+    @Parameters(paramLabel = "FILE|IMAGE", description = "Name of an image, or path of a local ISO or kernel file.")
     private Path file;
 
     @Spec
@@ -132,7 +132,7 @@ final class ImageInspectCommand implements Callable<Integer> {
         ArrayNode entries = into.putArray("entries");
         for (IsoBootConfig.Entry entry : config.entries()) {
             ObjectNode one = entries.addObject()
-                    .put("number", entries.size()) // the one just added counts
+                    .put("number", entries.size()) // 1-based: includes the entry just added
                     .put("title", entry.title())
                     .put("id", entry.id())
                     .put("default", entry.isDefault())
@@ -175,7 +175,7 @@ final class ImageInspectCommand implements Callable<Integer> {
         out.println();
         out.println(Printable.of(config.path("file").asText()) + ":");
         if (config.path("entries").isEmpty()) {
-            out.println("It starts no Linux kernel.");
+            out.println("This boot menu has no Linux entries.");
             return;
         }
         TextTable table = new TextTable("", "TITLE", "KERNEL", "INITRD", "COMMAND LINE");

@@ -25,8 +25,8 @@ import picocli.CommandLine.Spec;
         name = "load",
         mixinStandardHelpOptions = true,
         description =
-                "Imports an image that 'docker save' or 'podman save' wrote, by the name that it has there. An image that"
-                        + " has this name already loses it.")
+                {"Load an image from a 'docker save' or 'podman save' archive.", "The image is named as in the archive. If another image has that name, the name moves to"
++ " the new image."}, footer = "stardust image load -i app.tar")
 final class ImageLoadCommand implements Callable<Integer> {
     private static final String MANIFEST = "manifest.json";
 
@@ -36,7 +36,7 @@ final class ImageLoadCommand implements Callable<Integer> {
     @Option(
             names = {"-i", "--input"},
             paramLabel = "FILE",
-            description = "the archive (default: what comes from stdin)")
+            description = "Read the archive from this file (default: standard input).")
     private Path file;
 
     @Spec
@@ -47,7 +47,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         if (file != null) {
             return load(file);
         }
-        // It is read twice.
+        // The archive is read twice, so standard input is saved to a file.
         Path copy = Files.createTempFile("stardust-load-", ".tar");
         copy.toFile().deleteOnExit();
         try {
@@ -65,8 +65,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         String reference = reference(archive)
                 .orElseThrow(() -> new CliException(
                         CliException.REFUSED,
-                        archive + " is no archive with a named image: 'stardust image import --name NAME " + archive
-                                + "' takes others"));
+                        archive + " does not contain a named image: import it with 'stardust image import --name NAME " + archive + "'"));
         ApiClient client = node.client();
         String name = ImagePull.seek(client, reference, true).name();
         String passing = "loading-" + UUID.randomUUID().toString().substring(0, 8);
@@ -81,7 +80,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** What the first image in it is called. */
+    /** Returns the first tag of the first image in the archive. */
     private Optional<String> reference(Path archive) {
         try (InputStream in = Files.newInputStream(archive);
                 CheckedTar tar = new CheckedTar(Compressed.unpacked(in), StandardCharsets.UTF_8)) {

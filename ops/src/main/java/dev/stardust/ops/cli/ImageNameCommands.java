@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** What can be done with images that are there, by their names. */
+/** The {@code image tag}, {@code image history} and {@code image prune} commands. */
 final class ImageNameCommands {
     private ImageNameCommands() {}
 
@@ -24,8 +24,7 @@ final class ImageNameCommands {
             name = "tag",
             mixinStandardHelpOptions = true,
             description =
-                    "Gives an image one more name. What is made by either name is the same; removing one leaves the"
-                            + " other.")
+                    {"Give an image an additional name.", "Both names refer to the same data. Removing one name keeps the other."}, footer = "stardust image tag debian-12 stable")
     static final class Tag implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -35,13 +34,13 @@ final class ImageNameCommands {
 
         @Option(
                 names = {"-f", "--force"},
-                description = "take the name from another image")
+                description = "Reassign NAME if another image already has it.")
         private boolean force;
 
-        @Parameters(index = "0", paramLabel = "IMAGE", description = "the image")
+        @Parameters(index = "0", paramLabel = "IMAGE", description = "Existing image.")
         private String image;
 
-        @Parameters(index = "1", paramLabel = "NAME", description = "its new name")
+        @Parameters(index = "1", paramLabel = "NAME", description = "Additional name for the image.")
         private String name;
 
         @Override
@@ -61,10 +60,10 @@ final class ImageNameCommands {
             name = "history",
             mixinStandardHelpOptions = true,
             description =
-                    "Shows what an image was made of: the file or reference that it came from and, of a container's,"
-                            + " the steps in which it was built, the newest first.")
+                    {"Show where an image came from and how it was built.", "Lists the source file or reference and, for a container image, its build steps, newest"
++ " first."}, footer = "stardust image history debian-12")
     static final class History extends AskCommand<JsonNode> {
-        @Parameters(paramLabel = "IMAGE", description = "the image")
+        @Parameters(paramLabel = "IMAGE", description = "Name of the image.")
         private String image;
 
         @Mixin
@@ -87,7 +86,7 @@ final class ImageNameCommands {
                     told.path("made").asText("-"),
                     told.hasNonNull("source")
                             ? "import " + Printable.of(told.path("source").asText())
-                            : "unknown: an older version imported it",
+                            : "unknown: imported by an older version",
                     "");
             List<JsonNode> steps = new ArrayList<>();
             told.path("steps").forEach(step -> steps.add(0, step));
@@ -105,9 +104,8 @@ final class ImageNameCommands {
     @Command(
             name = "prune",
             mixinStandardHelpOptions = true,
-            description = "Removes the images that no VM, base or volume uses, after it has named them and asked. As"
-                    + " elsewhere it takes -a to remove images that have a name, and here each has one: without -a it only"
-                    + " tells which those are.")
+            description = {"List or remove images that no VM, base or volume uses.", "Without -a, the unused images are only listed: as in Docker, removing named images"
++ " requires -a, and every Stardust image has a name."}, footer = "stardust image prune -a")
     static final class Prune implements Callable<Integer> {
         @Mixin
         private ImagePlace place;
@@ -117,15 +115,15 @@ final class ImageNameCommands {
 
         @Option(
                 names = {"-a", "--all"},
-                description = "remove them")
+                description = "Remove the unused images instead of only listing them.")
         private boolean all;
 
         @Option(
                 names = {"-f", "--force", "-y", "--yes"},
-                description = "do not ask")
+                description = "Do not ask for confirmation.")
         private boolean force;
 
-        @Option(names = "--dry-run", description = "only tell which")
+        @Option(names = "--dry-run", description = "List the unused images and remove nothing, even with -a.")
         private boolean dryRun;
 
         @Spec
@@ -136,7 +134,7 @@ final class ImageNameCommands {
             PrintWriter out = spec.commandLine().getOut();
             JsonNode unused = place.unused(node::client);
             if (unused.isEmpty()) {
-                out.println("No image is unused.");
+                out.println("There are no unused images.");
                 out.flush();
                 return 0;
             }
@@ -151,7 +149,7 @@ final class ImageNameCommands {
             if (!all || dryRun) {
                 CliContext.current()
                         .err()
-                        .println(dryRun ? "Nothing was removed." : "Nothing was removed: -a removes them.");
+                        .println(dryRun ? "Nothing was removed." : "Nothing was removed: pass -a to remove these images.");
                 return 0;
             }
             if (!force && !Consent.isGiven("Remove them?")) {

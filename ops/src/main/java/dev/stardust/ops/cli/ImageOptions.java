@@ -8,7 +8,7 @@ import java.util.SplittableRandom;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Options of {@code run} for VMs that are started from an image for one command. */
+/** Options of {@code run} for a VM that boots an image to run one command, like a container. */
 final class ImageOptions {
     private static final String MEMORY = "256MiB";
     private static final int MAX_IMAGE_IN_NAME = 30;
@@ -23,32 +23,31 @@ final class ImageOptions {
 
     @Option(
             names = {"-d", "--detach"},
-            description = "do not look on at the command: print the VM's name")
+            description = "Run in the background and print the VM's name.")
     private boolean detached;
 
-    @Option(names = "--rm", description = "remove the VM when the command ended, also when this one is gone by then")
+    @Option(names = "--rm", description = "Remove the VM when its command exits, even if this client has disconnected.")
     private boolean remove;
 
     @Option(
             names = "--secret",
             paramLabel = "NAME=FILE",
-            description = "a file of the VM's host that the command finds as /run/secrets/NAME (repeatable)")
+            description = "Make a file on the VM's host available to the command as /run/secrets/NAME. Repeatable.")
     private List<String> secrets = List.of();
 
     @Option(
             names = {"-p", "--publish"},
             paramLabel = "HOST:GUEST",
-            description = "a port of the host that leads to one of the guest (repeatable)")
+            description = "Forward a host port to a guest port, such as 8080:80. Repeatable.")
     private List<String> ports = List.of();
 
     @Option(
             names = {"-v", "--volume"},
             paramLabel = "NAME|FOLDER:/path[:ro]",
             description = {
-                "a volume that the command finds at /path and that stays when the VM goes, made if it is not there"
-                        + " (repeatable);",
-                "with :ro it is only read, with :replicated other hosts have what is flushed to it, with :size=2GiB one that is made has that size (default 10GiB);",
-                "or a folder of this machine, as /srv/data or ./data: both sides see at once what either writes"
+                "Mount a volume (NAME) or a directory of this host (/srv/data, ./data) at /path. Repeatable.",
+                "A volume is created if it does not exist, and outlives the VM. Append :ro for read-only" + " access, :replicated to copy flushed writes to other hosts, or :size=2GiB to set the size" + " of a new volume (default: 10GiB).",
+                "A host directory is shared live: host and guest see each other's writes immediately."
             })
     private List<String> volumes = List.of();
 
@@ -68,30 +67,31 @@ final class ImageOptions {
         return ports;
     }
 
-    /** Files of the VM's host by the names that its command finds them by. */
+    /** Returns the path on the VM's host of each secret, by name. */
     Map<String, String> secrets() {
         Map<String, String> files = new LinkedHashMap<>();
         secrets.forEach(secret -> addSecret(secret, files));
         return files;
     }
 
-    /** Refuses these where no image is started. */
+    /** Rejects these options when no image is run. */
     void requireNone() {
         requireNoneBut(secrets.isEmpty() && volumes.isEmpty());
     }
 
-    /** Refuses all but {@code -p}, {@code -d}, which such a VM is anyway, and {@code --secret} and {@code -v} if these go. */
+    /**
+     * Rejects all of these options except {@code -p} and {@code -d}, which apply to any VM. With {@code mounts}, {@code
+     * --secret} and {@code -v} are allowed too.
+     */
     void requireNoneBut(boolean mounts) {
         if (command.given() || guest.given() || remove || !mounts) {
             throw new CliException(
                     CliException.USAGE,
-                    "-i, -t, -e, -w, -u, --rm" + (mounts ? "" : ", --secret, -v")
-                            + " and what says how its guest is (--entrypoint, --hostname,"
-                            + " --disk-size and the like) are for an IMAGE that is started, as in 'stardust run IMAGE COMMAND'");
+                    "-i, -t, -e, -w, -u, --rm" + (mounts ? "" : ", --secret, -v") + " and the guest options (such as --entrypoint, --hostname and --disk-size) apply only when" + " you run an IMAGE, as in 'stardust run IMAGE COMMAND'");
         }
     }
 
-    /** Adds what the API takes of these. */
+    /** Adds these options to an API request. */
     void addTo(Map<String, Object> vm, String image, List<String> words) {
         vm.put("image", image);
         vm.putIfAbsent("memory", MEMORY);
@@ -118,7 +118,7 @@ final class ImageOptions {
     private static void addSecret(String text, Map<String, String> into) {
         int equals = text.indexOf('=');
         if (equals < 1 || equals == text.length() - 1) {
-            throw new CliException(CliException.USAGE, "--secret is NAME=FILE, not '" + text + "'");
+            throw new CliException(CliException.USAGE, "--secret must be NAME=FILE, not '" + text + "'");
         }
         into.put(
                 text.substring(0, equals),
@@ -130,15 +130,15 @@ final class ImageOptions {
     }
 
     /**
-     * What the API takes of networks.
+     * Builds the {@code networks} field of an API request.
      *
-     * @param networks as they are written after {@code --net}
-     * @param ofImage whether there is one where none is named
+     * @param networks the values of {@code --net}
+     * @param ofImage whether the VM gets a NAT network by default
      */
     static List<Map<String, Object>> networks(List<String> networks, List<String> ports, boolean ofImage) {
         if (networks.contains("none")) {
             if (networks.size() > 1 || !ports.isEmpty()) {
-                throw new CliException(CliException.USAGE, "--net none is no network: leave -p and the others out");
+                throw new CliException(CliException.USAGE, "--net none cannot be combined with -p or another --net");
             }
             return List.of();
         }
@@ -152,7 +152,7 @@ final class ImageOptions {
                     .filter(network -> network.get("type").equals("nat"))
                     .findFirst()
                     .orElseThrow(() -> new CliException(
-                            CliException.USAGE, "-p needs --net nat: a guest on a bridge has ports of its own"));
+                            CliException.USAGE, "-p requires --net nat: a guest on a bridge is reached at its own address"));
             List<String> led = new ArrayList<>();
             if (nat.get("ports") instanceof List<?> there) {
                 there.forEach(port -> led.add(port.toString()));
@@ -167,9 +167,9 @@ final class ImageOptions {
         return NetworkOption.port("-p", text);
     }
 
-    /** A name that no other VM is likely to have. */
+    /** Generates a VM name from the image name and a random suffix. */
     static String nameFor(String image) {
-        SplittableRandom random = new SplittableRandom(); // A secure one takes 10 ms to begin.
+        SplittableRandom random = new SplittableRandom(); // SecureRandom takes 10 ms to initialize.
         StringBuilder name = new StringBuilder(image.substring(0, Math.min(image.length(), MAX_IMAGE_IN_NAME)));
         name.append('-');
         for (int i = 0; i < NAME_LETTERS; i++) {

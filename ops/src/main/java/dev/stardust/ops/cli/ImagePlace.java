@@ -13,16 +13,19 @@ import java.util.function.Supplier;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
-/** The images of the cluster, or those of a store that is named: {@code $STARDUST_STORE} alone leaves these commands to the cluster. */
+/**
+ * Selects the cluster's images or, with {@code --store}, those of a local chunk store. Unlike {@link StoreOption}, it
+ * ignores {@code $STARDUST_STORE}.
+ */
 final class ImagePlace {
-    @Option(names = "--store", paramLabel = "DIR", description = "work on the store in this folder, without any node")
+    @Option(names = "--store", paramLabel = "DIR", description = "Use the local chunk store in this directory instead of the cluster. No node is needed.")
     private Path store;
 
     boolean isStore() {
         return store != null;
     }
 
-    /** All that the store knows of an image, by the fields that a node tells it in. */
+    /** Describes an image of the local store with the same JSON fields that a node returns. */
     JsonNode inspectInStore(String name) throws IOException {
         try (LocalStore local = StoreOption.openExisting(store)) {
             ImageRecord image = local.image(name);
@@ -40,7 +43,7 @@ final class ImagePlace {
         }
     }
 
-    /** The disks that nothing is made of. Trees of files are left out: nothing is ever made of them. */
+    /** Lists the disk images that nothing uses. File trees are excluded, because they would always count as unused. */
     JsonNode unused(Supplier<ApiClient> node) throws IOException {
         if (!isStore()) {
             return node.get().tree(Images.LIST, null, "unused=true");

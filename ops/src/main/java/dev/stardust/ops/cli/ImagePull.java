@@ -6,25 +6,24 @@ import dev.stardust.ops.resource.Images.Sought;
 import java.io.PrintWriter;
 import java.util.Map;
 
-/** Images that a node pulls from registries, with the logins of whoever asks for them. */
+/** Asks a node to pull an image from an OCI registry, using the user's stored credentials. */
 final class ImagePull {
     private ImagePull() {}
 
     /**
-     * What a node makes of a name.
+     * Asks the node to resolve an image name.
      *
-     * @param remote whether it is one of a registry, whatever images there are here
+     * @param remote whether to treat the name as a registry reference even if a cluster image has that name
      */
     static Sought seek(ApiClient client, String name, boolean remote) {
         return client.askWith("remote=" + remote + "&name=" + ApiClient.escape(name), Images.SEEK, null);
     }
 
     /**
-     * Pulls an image.
+     * Pulls an image and returns the node's response.
      *
-     * @param name its name in the cluster
-     * @param boot how it is to start, empty if nothing is said about that
-     * @return what the node answers
+     * @param name the image's name in the cluster
+     * @param boot the boot configuration, or empty to detect it
      */
     static JsonNode byNode(ApiClient client, Sought sought, String name, boolean plainHttp, Map<String, Object> boot) {
         Images.Pull pull = new Images.Pull(
@@ -37,11 +36,13 @@ final class ImagePull {
     }
 
     /**
-     * Makes sure that an image is here before it is run, if it is known where it would come from.
+     * Resolves the image of {@code run}. A missing image is pulled if its name or the node's settings specify a
+     * registry.
      *
-     * @param word what the user calls it: a name in the cluster, or in a registry
-     * @param err is told when it is pulled
-     * @return its name in the cluster; {@code word} if nobody knows it, for the node to refuse
+     * @param word the name as typed: a cluster image or a registry reference
+     * @param err receives a notice when the image is pulled
+     * @return the image's name in the cluster
+     * @throws CliException if the image is missing and no registry is specified
      */
     static String ensure(ApiClient client, String word, PrintWriter err) {
         Sought sought;
@@ -49,7 +50,7 @@ final class ImagePull {
             sought = seek(client, word, false);
         } catch (CliException e) {
             if (e.exitCode() == CliException.NOT_FOUND) {
-                return word; // The node is of a version that pulls nothing.
+                return word; // The node is too old to pull images.
             }
             throw e;
         }
@@ -62,11 +63,9 @@ final class ImagePull {
             }
             throw new CliException(
                     CliException.NOT_FOUND,
-                    "there is no image " + word
-                            + " here (see 'stardust image ls'), and its name says no registry: 'stardust"
-                            + " image pull " + sought.reference() + "' would fetch it" + sought.hint());
+                    "there is no image " + word + " in the cluster (see 'stardust image ls'). Pull it with 'stardust pull " + sought.reference() + "'" + sought.hint());
         }
-        err.println("stardust: " + sought.reference() + " is not here yet and is pulled as " + sought.name());
+        err.println("stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());
         err.flush();
         byNode(client, sought, sought.name(), false, Map.of());
         return sought.name();

@@ -14,10 +14,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "pull",
         mixinStandardHelpOptions = true,
-        description = {
-            "Imports an image of a container from a registry, by the logins that podman and docker have stored.",
-            "What is here already is not fetched again. Pulled again, it is replaced if the registry has another now."
-        })
+        description = {"Pull a container image from a registry.", "Uses the credentials stored by 'docker login' or 'podman login'. Data that is already"
++ " present is not downloaded again. Pulling again replaces the image if it has changed in the"
++ " registry."}, footer = {"stardust image pull debian:12", "stardust image pull --name app registry.example.com/team/app:1.4"})
 final class ImagePullCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -28,10 +27,10 @@ final class ImagePullCommand implements Callable<Integer> {
     @Option(
             names = "--name",
             paramLabel = "IMAGE",
-            description = "its name in the cluster (default: made of its own, as debian-12 of debian:12)")
+            description = "Name the image in the cluster (default: derived from the reference, so debian:12 becomes" + " debian-12).")
     private String name;
 
-    @Option(names = "--plain-http", description = "its registry speaks HTTP without TLS")
+    @Option(names = "--plain-http", description = "Connect to the registry over HTTP instead of HTTPS.")
     private boolean plainHttp;
 
     @Mixin
@@ -39,7 +38,7 @@ final class ImagePullCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "NAME[:TAG|@DIGEST]",
-            description = "as docker reads it; without a registry, one of the node's --registry, else of docker.io")
+            description = "Image reference, as for 'docker pull'. Without a registry host, the node's --registry is" + " used, else docker.io.")
     private String word;
 
     @Spec

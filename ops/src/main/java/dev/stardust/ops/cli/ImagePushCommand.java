@@ -16,8 +16,8 @@ import picocli.CommandLine.Spec;
         name = "push",
         mixinStandardHelpOptions = true,
         description =
-                "Brings an image to a registry, as an OCI image that podman, docker and 'image pull' take. What the registry"
-                        + " has is not sent again.")
+                {"Push an image to a registry as an OCI image.", "Docker, Podman and 'stardust image pull' can pull the result. Data that the registry"
++ " already has is not uploaded again."}, footer = "stardust image push app registry.example.com/team/app:1.5")
 final class ImagePushCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -25,17 +25,17 @@ final class ImagePushCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Option(names = "--plain-http", description = "the registry speaks HTTP without TLS")
+    @Option(names = "--plain-http", description = "Connect to the registry over HTTP instead of HTTPS.")
     private boolean plainHttp;
 
-    @Parameters(index = "0", paramLabel = "IMAGE", description = "an image of the cluster")
+    @Parameters(index = "0", paramLabel = "IMAGE", description = "Name of the image in the cluster.")
     private String image;
 
     @Parameters(
             index = "1",
             arity = "0..1",
             paramLabel = "TARGET",
-            description = "HOST[:PORT]/NAME[:TAG] (default: where it was pulled from)")
+            description = "Destination as HOST[:PORT]/NAME[:TAG] (default: the reference that the image was pulled from).")
     private String target;
 
     @Spec
@@ -45,7 +45,7 @@ final class ImagePushCommand implements Callable<Integer> {
     public Integer call() {
         ApiClient client = node.client();
         Sought to = ImagePull.seek(client, target == null ? image : target, target != null);
-        // Mirrors take nothing: the last one is the registry itself.
+        // Mirrors do not accept pushes. The last source is the registry itself.
         List<String> home = to.sources().isEmpty()
                 ? List.of()
                 : List.of(to.sources().get(to.sources().size() - 1));

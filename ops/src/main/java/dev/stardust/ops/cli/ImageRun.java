@@ -7,7 +7,9 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** A VM that is started for a command, and looked on at from the command's first word on. */
+/**
+ * Implements a foreground {@code stardust run IMAGE}: starts the VM and stays attached to its command until that exits.
+ */
 final class ImageRun {
     private static final long POLL_MS = 20;
     private static final long REMOVE_LIMIT_MS = 60_000;
@@ -24,10 +26,8 @@ final class ImageRun {
     private String job;
 
     /**
-     * One that has not begun.
-     *
-     * @param vm what the API takes
-     * @param remove whether the VM goes with the command
+     * @param vm the API request for the VM
+     * @param remove whether to remove the VM when the command exits
      */
     ImageRun(
             ApiClient client,
@@ -46,7 +46,7 @@ final class ImageRun {
         this.session = new SessionClient(client, name);
     }
 
-    /** Runs it to the command's end; gives its code. */
+    /** Runs the command to completion and returns its exit code. */
     int run() throws IOException {
         requireNew();
         try (SignalTrap signals = new SignalTrap()) {
@@ -73,12 +73,12 @@ final class ImageRun {
         }
     }
 
-    /** The user stopped this before the command began. */
+    /** The user interrupted the CLI before the command started. */
     private static final class StoppedException extends RuntimeException {
         private static final long serialVersionUID = 1L;
     }
 
-    /** A VM of that name is not to be looked on at, and still less removed. */
+    /** Fails if the name is taken, so that an unrelated VM is never attached to or removed. */
     private void requireNew() {
         try {
             client.get("/vms/" + ApiClient.escape(name));
@@ -90,11 +90,10 @@ final class ImageRun {
         }
         throw new CliException(
                 CliException.CONFLICT,
-                "there is a VM " + name + " already: remove it with 'stardust rm " + name
-                        + "' or choose another --name");
+                "VM " + name + " already exists: remove it with 'stardust rm " + name + "' or choose another --name");
     }
 
-    /** The session is there before the guest is, so that nothing that the command writes is missed. */
+    /** Opens the session before the guest boots, so that no output is missed. */
     private void begin(Map<String, Object> order, SignalTrap signals) {
         job = TypedWords.told(() -> client.post("/vms", vm)).path("job").asText();
         while (true) {
@@ -120,7 +119,7 @@ final class ImageRun {
         }
     }
 
-    /** The job that starts the VM goes on or went well. */
+    /** Throws if the job that starts the VM has failed. */
     private void requireJob() {
         JsonNode state = client.get("/jobs/" + ApiClient.escape(job));
         if (state.path("state").asText().equals("failed")) {
@@ -130,29 +129,28 @@ final class ImageRun {
         }
     }
 
-    /** What broke because the VM ended is told by the VM. */
+    /** Returns the exit code. If the session broke because the VM stopped, the VM's recorded exit code is used. */
     private int code(SessionClient.End end) {
         if (end.error().isEmpty() || stopped >= 0) {
             return end.code();
         }
         int known = codeOfVm();
-        // The same code: this is why the command did not begin.
+        // If the codes match, the error explains why the command did not start.
         return known >= 0 && known != end.code() ? known : InGuest.code(end, err);
     }
 
-    /** A command that was over before it could be looked on at has a code all the same. */
+    /** Returns the exit code of a command that exited before the session could attach. */
     private int codeInstead(CliException failure) {
         int known = job == null || failure.exitCode() == CliException.CONFLICT ? -1 : codeOfVm();
         if (known < 0) {
             throw failure;
         }
-        err.println("stardust: it was over before it could be looked on at: 'stardust logs " + name
-                + "' has what it wrote");
+        err.println("stardust: the command exited before its output could be attached: see 'stardust logs " + name + "'");
         err.flush();
         return known;
     }
 
-    /** What the VM's command returned, or -1. */
+    /** Returns the exit code of the VM's command, or -1 if it is unknown. */
     private int codeOfVm() {
         try {
             return client.get("/vms/" + ApiClient.escape(name)).path("exitCode").asInt(-1);

@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "save",
         mixinStandardHelpOptions = true,
-        description = "Writes an image to a file that 'image load', docker and podman load.")
+        description = {"Save an image to a tar archive.", "'stardust image load', Docker and Podman can load the archive."}, footer = "stardust image save -o app.tar app")
 final class ImageSaveCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -22,16 +22,16 @@ final class ImageSaveCommand implements Callable<Integer> {
     @Option(
             names = {"-o", "--output"},
             paramLabel = "FILE",
-            description = "the file (default: to stdout)")
+            description = "Write the archive to this file (default: standard output).")
     private Path file;
 
-    @Parameters(paramLabel = "IMAGE", description = "an image of the cluster")
+    @Parameters(paramLabel = "IMAGE", description = "Name of the image in the cluster.")
     private String image;
 
     @Override
     public Integer call() throws IOException {
         if (file == null && Terminal.isTerminal(1)) {
-            throw new CliException(CliException.USAGE, "a terminal is no place for an image: name a file with -o");
+            throw new CliException(CliException.USAGE, "refusing to write an image to a terminal: use -o FILE or redirect the output");
         }
         ApiClient client = node.client();
         Images.Archive archive = Jobs.run(client, Images.ARCHIVE, null, image, state -> {}, image);

@@ -16,8 +16,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "scrub",
         mixinStandardHelpOptions = true,
-        description = "Reads all of a store from the disk and checks it; says which images are damaged, mends them from"
-                + " another store. Ends with 1 when something is lost. One that is stopped goes on where it was.")
+        description = {"Check a local chunk store for damaged data.", "Reads the whole store from disk and reports the damaged images and volumes. Exits with"
++ " code 1 if data is lost. An interrupted scrub resumes where it stopped."}, footer = "stardust image scrub --store ./store --mend-from /mnt/backup/store")
 final class ImageScrubCommand implements Callable<Integer> {
     private static final int LOST = 1;
 
@@ -31,10 +31,10 @@ final class ImageScrubCommand implements Callable<Integer> {
             names = "--rate-mib",
             paramLabel = "N",
             defaultValue = "0",
-            description = "read at most N MiB a second (default: no limit)")
+            description = "Read at most N MiB per second (default: no limit).")
     private int rateMib;
 
-    @Option(names = "--mend-from", paramLabel = "DIR", description = "a store that has the same images")
+    @Option(names = "--mend-from", paramLabel = "DIR", description = "Repair damaged chunks from the chunk store in this directory, which must hold the same data.")
     private Path mendFrom;
 
     @Spec
@@ -43,7 +43,7 @@ final class ImageScrubCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (rateMib < 0) {
-            throw new CliException(CliException.USAGE, "--rate-mib is a number from 0 on");
+            throw new CliException(CliException.USAGE, "--rate-mib must be 0 or more");
         }
         try (LocalStore local = store.open();
                 LocalStore replica = mendFrom == null ? null : StoreOption.openExisting(mendFrom)) {
@@ -55,10 +55,10 @@ final class ImageScrubCommand implements Callable<Integer> {
 
     private static void show(PrintWriter out, String what, ScrubResult.Touched touched) {
         out.printf(
-                "%s %s: %d chunks mended, %d lost",
+                "%s %s: %d chunks repaired, %d lost",
                 what, touched.name(), touched.mended().size(), touched.missing().size());
         out.println(
-                touched.missing().isEmpty() ? "" : ": import the same data under another name, or mend from a replica");
+                touched.missing().isEmpty() ? "" : ": import the same data under another name, or repair it from another store with --mend-from");
     }
 
     private static void show(PrintWriter out, ScrubResult result) {
@@ -73,7 +73,7 @@ final class ImageScrubCommand implements Callable<Integer> {
                 Units.bytes(result.report().diskBytes()),
                 result.report().pastCache()
                         ? " from the disk"
-                        : " (through the cache, the file system offers no other way)",
+                        : " (through the page cache, because the file system cannot bypass it)",
                 result.report().damages().size());
     }
 }

@@ -16,22 +16,22 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** What can be done with the images of a store in a folder only. */
+/** The {@code stardust image} subcommands that work only on a local chunk store. */
 final class ImageStoreCommands {
     private ImageStoreCommands() {}
 
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Writes an image of a store into a new raw, sparse file.")
+            description = "Export an image from a local chunk store to a sparse raw file.", footer = "stardust image export --store ./store debian debian.raw")
     static final class Export implements Callable<Integer> {
         @Mixin
         private StoreOption store;
 
-        @Parameters(index = "0", paramLabel = "NAME", description = "the image")
+        @Parameters(index = "0", paramLabel = "NAME", description = "Name of the image.")
         private String name;
 
-        @Parameters(index = "1", paramLabel = "FILE", description = "the file to be made")
+        @Parameters(index = "1", paramLabel = "FILE", description = "File to create.")
         private Path file;
 
         @Override
@@ -47,7 +47,7 @@ final class ImageStoreCommands {
     @Command(
             name = "gc",
             mixinStandardHelpOptions = true,
-            description = "Gives the space back of chunks that no image of a store needs.")
+            description = "Free the space of unused chunks in a local chunk store.", footer = "stardust image gc --store ./store")
     static final class Collect implements Callable<Integer> {
         @Mixin
         private StoreOption store;
@@ -55,7 +55,7 @@ final class ImageStoreCommands {
         @Mixin
         private OutputOptions output;
 
-        @Option(names = "--dry-run", description = "only tells what would be freed")
+        @Option(names = "--dry-run", description = "Show how much space would be freed, and change nothing.")
         private boolean dryRun;
 
         @Spec
@@ -69,7 +69,7 @@ final class ImageStoreCommands {
                         spec.commandLine().getOut(),
                         ApiClient.JSON.valueToTree(report),
                         out -> out.printf(
-                                "%s needed, %s not, %s of it %s; %s moved%n",
+                                "%s in use, %s unused, of which %s %s; %s moved%n",
                                 Units.bytes(report.liveBytes()),
                                 Units.bytes(report.deadBytes()),
                                 Units.bytes(report.freedBytes()),
@@ -83,7 +83,7 @@ final class ImageStoreCommands {
     @Command(
             name = "stats",
             mixinStandardHelpOptions = true,
-            description = "Shows what the images of a store take, what they share, and what removing each would free.")
+            description = {"Show the space that images use in a local chunk store.", "Also shows how much data the images share, and how much space removing each would free."}, footer = "stardust image stats --store ./store")
     static final class Stats implements Callable<Integer> {
         @Mixin
         private StoreOption store;
@@ -126,7 +126,7 @@ final class ImageStoreCommands {
                     times(usage.uniqueBytes(), usage.storedBytes()));
             long unneeded = usage.store().storedBytes() - usage.storedBytes();
             out.printf(
-                    "Segments hold %d chunks, %s; %s more than the images need (manifests, and what 'image gc' frees).%n",
+                    "The store holds %d chunks, %s. Of that, %s is not image data (manifests, and chunks that" + " 'image gc' frees).%n",
                     usage.store().chunks(),
                     Units.bytes(usage.store().storedBytes()),
                     Units.bytes(Math.max(0, unneeded)));

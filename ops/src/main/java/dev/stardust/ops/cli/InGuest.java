@@ -8,19 +8,19 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
 
-/** A command in a guest at this process's own streams. */
+/** Connects a command in a guest to the CLI's standard streams and terminal. */
 final class InGuest {
-    /** Our own failures, as docker tells them; all others are the command's. */
+    /** The exit code for Stardust's own failures, as in Docker. All other codes come from the guest command. */
     static final int OWN_FAILURE = 125;
 
-    /** The size of a command's terminal where there is none here. */
+    /** The size of the guest's terminal when the CLI has no terminal. */
     private static final int COLUMNS = 80;
 
     private static final int ROWS = 24;
 
     private InGuest() {}
 
-    /** Does that; what fails of ours has a code that few commands have. */
+    /** Runs {@code work} and maps any failure to {@link #OWN_FAILURE}. */
     static int guarded(PrintWriter err, Callable<Integer> work) {
         try {
             return work.call();
@@ -35,19 +35,19 @@ final class InGuest {
         }
     }
 
-    /** How a session begins. */
+    /** Opens a session. */
     interface Begin {
-        /** Begins it with that order, which is complete. */
+        /** Sends the completed session request. */
         void begin(Map<String, Object> order) throws IOException;
     }
 
     /**
-     * Runs one to its end.
+     * Runs a session until it ends.
      *
-     * @param order what the API takes
-     * @param terminal whether this terminal is the command's
-     * @param input whether what is read here is for it
-     * @param detachable whether one may leave it by keys
+     * @param order the API request for the session
+     * @param terminal whether the command gets a terminal
+     * @param input whether standard input is forwarded
+     * @param detachable whether Ctrl-P Ctrl-Q detaches
      */
     static SessionClient.End converse(
             SessionClient session,
@@ -103,7 +103,7 @@ final class InGuest {
         return CliContext.current().rawOut();
     }
 
-    /** The code of a session's end, after its error was told. */
+    /** Prints the session's error, if any, and returns its exit code. */
     static int code(SessionClient.End end, PrintWriter err) {
         if (!end.error().isEmpty()) {
             err.println("stardust: " + end.error());

@@ -11,9 +11,9 @@ import java.util.stream.StreamSupport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "inspect", mixinStandardHelpOptions = true, description = "Shows everything known of a VM.")
+@Command(name = "inspect", mixinStandardHelpOptions = true, description = "Show the configuration and status of a VM.", footer = {"stardust inspect web", "stardust inspect --format '{{.state}}' web"})
 final class InspectCommand extends AskCommand<JsonNode> {
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
     @Override
@@ -23,8 +23,7 @@ final class InspectCommand extends AskCommand<JsonNode> {
             try {
                 answer.set("devices", client.tree(Vms.DEVICES, null, "", vm));
             } catch (CliException e) {
-                // It has ended meanwhile, or its host does not answer: what the cluster knows of it is shown all the
-                // same.
+                // The VM has just stopped or its host is unreachable. Show the cluster's record anyway.
                 answer.put("devicesError", e.getMessage());
             }
         }
@@ -47,12 +46,12 @@ final class InspectCommand extends AskCommand<JsonNode> {
         }
     }
 
-    /** As users write it; the API has the constant's name. */
+    /** Converts the API's enum constant to the spelling of {@code --cpu}. */
     private static String cpu(String name) {
         return name.toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** A list as its entries, each of them as its fields. */
+    /** Flattens lists and objects into one line. */
     private static String text(JsonNode value) {
         if (value.isValueNode()) {
             return value.asText();

@@ -3,11 +3,11 @@ package dev.stardust.ops.cli;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
-/** Tells who ends a command by a signal that its work does not end with it. */
+/** Warns a user who interrupts the CLI that the operation continues on the cluster. */
 final class Interruption {
     private Interruption() {}
 
-    /** Gives what {@code waiting} does; the words are printed if this process is ended meanwhile. */
+    /** Returns the result of {@code waiting}. Prints {@code words} if the process is terminated while it waits. */
     static <T> T noting(String words, Supplier<T> waiting) {
         if (!CliContext.current().ownsProcess()) {
             return waiting.get();

@@ -1,19 +1,19 @@
 package dev.stardust.ops.cli;
 
-/** What {@code --iso-boot} may be: how an ISO starts. */
+/** The values of {@code --iso-boot}, which selects how an ISO boots. */
 enum IsoBoot {
-    /** By what its boot loader's configuration names. */
+    /** Loads the kernel named in the ISO's boot menu directly. */
     FAST,
-    /** By its own boot loader, on a BIOS. */
+    /** Runs the ISO's own boot loader on a BIOS. */
     BIOS;
 
     private static final String PROTOCOL = "bios";
 
     /**
-     * The field {@code boot} of a VM, or null to leave it out.
+     * Returns the VM's {@code boot} field, or null to omit it.
      *
-     * @param isoBoot what was given, or null
-     * @param boot what was given as {@code --boot}, or null
+     * @param isoBoot the value of {@code --iso-boot}, or null
+     * @param boot the value of {@code --boot}, or null
      */
     static String field(String isoBoot, String boot) {
         if (isoBoot == null || of(isoBoot) == FAST) {
@@ -21,7 +21,7 @@ enum IsoBoot {
         }
         if (boot != null) {
             throw new CliException(
-                    CliException.USAGE, "--boot says how a kernel is started, --iso-boot=bios starts none: give one");
+                    CliException.USAGE, "--boot cannot be combined with --iso-boot=bios, which runs the ISO's own boot loader");
         }
         return PROTOCOL;
     }
@@ -30,7 +30,7 @@ enum IsoBoot {
         return switch (word) {
             case "fast" -> FAST;
             case "bios" -> BIOS;
-            default -> throw new CliException(CliException.USAGE, "--iso-boot is fast or bios, not '" + word + "'");
+            default -> throw new CliException(CliException.USAGE, "--iso-boot must be fast or bios, not '" + word + "'");
         };
     }
 }

@@ -8,13 +8,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/** Brings an ISO file into the cluster's images, unless it is there. */
+/** Imports an ISO file as a cluster image, unless it was imported before. */
 final class IsoImport {
     private static final int MAX_NAME_LENGTH = 40;
 
     private IsoImport() {}
 
-    /** The image's name, made from the file's. */
+    /** Derives an image name from the file name. */
     static String nameOf(Path file) {
         String name = file.getFileName()
                 .toString()
@@ -26,9 +26,9 @@ final class IsoImport {
     }
 
     /**
-     * The image of that file.
+     * Returns the name of the file's image, importing the file if needed.
      *
-     * @throws CliException if the file cannot be read, or another image has its name
+     * @throws CliException if the file cannot be read, or a different image has that name
      */
     static String ensure(ApiClient client, Path file) {
         if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
@@ -40,8 +40,7 @@ final class IsoImport {
                 if (!image.path("sha256").asText().equals(sha256(file))) {
                     throw new CliException(
                             CliException.CONFLICT,
-                            "there is another image " + name + ": import this one with 'stardust image import --name"
-                                    + " OTHER " + file + "' and run it with --cd OTHER");
+                            "a different image is already named " + name + ": import this file with 'stardust image import --name OTHER " + file + "' and run it with --cd OTHER");
                 }
                 return name;
             }

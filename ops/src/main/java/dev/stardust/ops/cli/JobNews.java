@@ -6,7 +6,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** Prints what a rolling update or another long job does, each line once, from its states. */
+/** Prints the progress messages of a long-running job, such as a rolling update. Each message is printed once. */
 final class JobNews implements Consumer<JsonNode> {
     private final PrintWriter err;
     private final Set<String> printed = new HashSet<>();

@@ -6,17 +6,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/** Follows a long-running job of a node until it ends. */
+/** Polls a long-running job on a node until it finishes. */
 public final class Jobs {
     private static final long POLL_MS = 100;
 
     private Jobs() {}
 
     /**
-     * Waits for a job, showing a progress bar on a terminal while it has a total.
+     * Waits for a job. On a terminal, shows a progress bar if the job reports progress.
      *
-     * @param started the answer that named the job
-     * @param onPoll called with every state of the job that was seen
+     * @param started the response that identifies the job
+     * @param onPoll receives the job's state after each poll
      * @return the job's result
      */
     public static JsonNode await(ApiClient client, JsonNode started, String label, Consumer<JsonNode> onPoll) {
@@ -24,9 +24,9 @@ public final class Jobs {
     }
 
     /**
-     * Asks for a long operation and waits for its result.
+     * Starts a long-running operation and waits for its result.
      *
-     * @param listener called with each state of what is known of the result
+     * @param listener receives the partial result after each poll
      */
     static <Q, A> A run(
             ApiClient client, Operation<Q, A> operation, Q body, String label, Consumer<A> listener, String... words) {
@@ -40,13 +40,13 @@ public final class Jobs {
                 operation.answer());
     }
 
-    /** Asks for a long operation with that query, and waits for its result. */
+    /** Starts a long-running operation with a query string and waits for its result. */
     static <Q, A> A result(ApiClient client, Operation<Q, A> operation, Q body, String query, String... words) {
         return ApiClient.read(
                 await(client, client.tree(operation, body, query, words), "", job -> {}), operation.answer());
     }
 
-    /** The same until {@code enough} says so of the job, if that is before its end. */
+    /** Waits for a job, but returns early with the partial result once {@code enough} accepts the job's state. */
     static JsonNode await(
             ApiClient client, JsonNode started, String label, Consumer<JsonNode> onPoll, Predicate<JsonNode> enough) {
         String path = "/jobs/" + ApiClient.escape(started.path("job").asText());
@@ -74,13 +74,13 @@ public final class Jobs {
         }
     }
 
-    /** An older node answers at once. */
+    /** Paces the polling, because an older node ignores {@code waitMs}. */
     private static void sleepUntil(long ns) {
         try {
             TimeUnit.NANOSECONDS.sleep(ns - System.nanoTime());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new CliException(CliException.INTERNAL, "interrupted; the node goes on with the work");
+            throw new CliException(CliException.INTERNAL, "interrupted; the operation continues on the node");
         }
     }
 }

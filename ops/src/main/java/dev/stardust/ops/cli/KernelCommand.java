@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "kernel",
         mixinStandardHelpOptions = true,
-        description = "Imports the kernels that images start with, lists them, chooses the default one.",
+        description = "Manage the Linux kernels that images boot with.", footer = "stardust kernel ls",
         subcommands = {
             KernelCommand.Import.class,
             KernelCommand.Ls.class,
@@ -28,8 +28,9 @@ final class KernelCommand {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description = "Imports a kernel: a vmlinuz (bzImage), a vmlinux (ELF), or Debian's package of one"
-                    + " (linux-image-VERSION.deb), modules and all. The first one becomes the default.")
+            description = {"Import a Linux kernel.", "FILE is a vmlinuz (bzImage), a vmlinux (ELF), or a Debian package"
++ " (linux-image-VERSION.deb), whose modules are imported too. The first kernel becomes the"
++ " default."}, footer = "stardust kernel import --name custom --modules modules.tar vmlinuz")
     static final class Import implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -37,16 +38,16 @@ final class KernelCommand {
         @Mixin
         private OutputOptions output;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "its name (default: made of its version)")
+        @Option(names = "--name", paramLabel = "NAME", description = "Name the kernel (default: derived from its version).")
         private String name;
 
         @Option(
                 names = "--modules",
                 paramLabel = "DIR|TAR",
-                description = "its modules: a folder or tar of lib/modules/VERSION, or the folder VERSION itself")
+                description = "Also import the kernel's modules: a directory or tar archive that contains" + " lib/modules/VERSION, or the VERSION directory itself.")
         private Path modules;
 
-        @Parameters(paramLabel = "FILE", description = "a file of this machine")
+        @Parameters(paramLabel = "FILE", description = "Local kernel file or Debian package.")
         private Path file;
 
         @Spec
@@ -69,7 +70,7 @@ final class KernelCommand {
                             Units.bytes(kernel.sizeBytes()),
                             modules(kernel),
                             kernel.sha256(),
-                            kernel.isDefault() ? "; it is the default one now" : ""));
+                            kernel.isDefault() ? "; it is now the default kernel" : ""));
             return 0;
         }
 
@@ -85,7 +86,7 @@ final class KernelCommand {
         return bytes == 0 ? "-" : Units.bytes(bytes);
     }
 
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "Lists the kernels.")
+    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List kernels.", footer = "stardust kernel ls")
     static final class Ls extends AskCommand<Kernel[]> {
         @Override
         Kernel[] ask(ApiClient client) {
@@ -105,12 +106,12 @@ final class KernelCommand {
     @Command(
             name = "set-default",
             mixinStandardHelpOptions = true,
-            description = "Chooses the kernel of images that name none; VMs that are there keep theirs.")
+            description = {"Set the kernel for images that do not specify one.", "Existing VMs keep their kernel."}, footer = "stardust kernel set-default custom")
     static final class SetDefault implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
-        @Parameters(paramLabel = "NAME", description = "the kernel")
+        @Parameters(paramLabel = "NAME", description = "Name of the kernel.")
         private String name;
 
         @Spec
@@ -128,17 +129,17 @@ final class KernelCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = "Removes kernels that no image names; VMs that are there keep theirs.")
+            description = {"Remove kernels that no image uses.", "Existing VMs keep their kernel."}, footer = "stardust kernel rm custom")
     static final class Remove implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
         @Option(
                 names = {"-f", "--force"},
-                description = "the default kernel too")
+                description = "Allow removing the default kernel.")
         private boolean force;
 
-        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the kernels")
+        @Parameters(arity = "1..*", paramLabel = "NAME", description = "Kernels to remove.")
         private List<String> names;
 
         @Spec

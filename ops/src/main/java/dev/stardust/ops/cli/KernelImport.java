@@ -9,18 +9,17 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
 
-/** Imports kernels by a node. */
+/** Imports a kernel into the cluster through a node. */
 final class KernelImport {
     private static final String CLOUD = "debian-cloud";
 
     private KernelImport() {}
 
     /**
-     * Imports one.
+     * Imports a kernel file.
      *
-     * @param name its name, or null for one made of its version
-     * @param modules a folder or tar of its modules, or null
-     * @return what the node answers
+     * @param name the kernel's name, or null to derive it from the version
+     * @param modules a directory or tar archive with its modules, or null
      */
     static Kernel byNode(ApiClient client, String name, Path file, Path modules) {
         return Upload.to(
@@ -32,7 +31,10 @@ final class KernelImport {
                         : Upload.to(client, modules, null, before(modules), tree -> byNode(client, name, path, tree)));
     }
 
-    /** What names of modules begin with if a folder is that of a version, and has none above it. */
+    /**
+     * Returns the prefix for the uploaded module paths, which adds {@code lib/modules/VERSION} if the directory lacks
+     * it.
+     */
     private static String before(Path modules) {
         boolean whole = Files.isDirectory(modules.resolve("lib/modules"))
                 || Files.isDirectory(modules.resolve("usr/lib/modules"));
@@ -46,7 +48,7 @@ final class KernelImport {
         return Jobs.run(client, Images.IMPORT_KERNEL, new Images.KernelImport(name, path, modules), label, state -> {});
     }
 
-    /** The name of the cluster's kernel of Debian's newest version for virtual machines, imported unless it is there. */
+    /** Returns the name of Debian's latest cloud kernel in the cluster, importing it if needed. */
     static String ensureCloud(ApiClient client) throws IOException {
         try {
             CloudKernel newest = CloudKernel.newest();
@@ -64,7 +66,7 @@ final class KernelImport {
             return name;
         } catch (IOException e) {
             throw new IOException(
-                    e.getMessage() + "; or name a kernel that is there by --kernel ('stardust kernel ls')", e);
+                    e.getMessage() + "; alternatively, pass --kernel with a kernel from 'stardust kernel ls'", e);
         }
     }
 }

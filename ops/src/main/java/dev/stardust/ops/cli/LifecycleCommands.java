@@ -16,7 +16,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code stop}, {@code start} and {@code rm}: the same shape, one verb each. */
+/**
+ * The {@code stop}, {@code start}, {@code restart}, {@code kill} and {@code rm} commands, which each act on a list of
+ * VMs.
+ */
 final class LifecycleCommands {
     private LifecycleCommands() {}
 
@@ -24,7 +27,7 @@ final class LifecycleCommands {
         @Mixin
         private NodeOptions node;
 
-        @Parameters(paramLabel = "VM", arity = "1..*")
+        @Parameters(paramLabel = "VM", arity = "1..*", description = "Names of the VMs.")
         private List<String> vms;
 
         @Spec
@@ -46,20 +49,19 @@ final class LifecycleCommands {
             name = "stop",
             mixinStandardHelpOptions = true,
             description =
-                    "Stop VMs and keep their disks; a VM started with --rm is removed. A running migration is cancelled.")
+                    {"Stop VMs and keep their disks.", "A VM that was started with --rm is removed. A migration in progress is cancelled."}, footer = {"stardust stop web", "stardust stop -t 30 web db"})
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
         private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
 
-        /** What a guest has, after its command has ended, to end all else and write to its disks. */
+        /** Seconds that a guest gets after its command has exited, to stop other processes and flush its disks. */
         private static final int REST_S = 10;
 
         @Option(
                 names = {"-t", "--time", "--timeout"},
                 paramLabel = "SECONDS",
                 description =
-                        "how long the command in the guest may take to end, and a guest without an agent to shut down (default: the"
-                                + " VM's --stop-timeout, 10; without an agent it is ended at once)")
+                        "Wait this many seconds for the command to exit, or for a guest without the guest agent to" + " shut down (default: the VM's --stop-timeout, else 10; a guest without the agent is" + " powered off immediately).")
         private Integer timeS;
 
         @Override
@@ -71,7 +73,7 @@ final class LifecycleCommands {
             }
             try {
                 stop(client, vm, there);
-                // The cluster would do that too, but only after seconds in which its name is taken.
+                // The cluster removes the VM too, but its name would stay taken for a few seconds.
                 client.tree(Vms.REMOVE, null, "", vm);
             } catch (CliException e) {
                 if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
@@ -80,7 +82,7 @@ final class LifecycleCommands {
             }
         }
 
-        /** Whoever looks on at it removes it too, and may be first. */
+        /** An attached {@code run --rm} also removes the VM, and may do so first. */
         private static boolean exists(ApiClient client, String vm) {
             return Stream.of(client.ask(Vms.LIST, null))
                     .anyMatch(one -> one.name().equals(vm));
@@ -94,14 +96,14 @@ final class LifecycleCommands {
             }
         }
 
-        /** By its agent; it is stopped afterwards however that went. */
+        /** Shuts the guest down through its agent, then stops the VM whether or not that worked. */
         private static void shutDown(ApiClient client, String vm, int limitS) {
             if (limitS > 0) {
                 try {
                     client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
                     endsWithin(client, vm, limitS + REST_S);
                 } catch (CliException e) {
-                    // Its agent is gone meanwhile: it is ended as one without.
+                    // The agent has just gone away. Stop the VM like one without an agent.
                 }
             }
             client.ask(Vms.STOP, null, vm);
@@ -116,7 +118,7 @@ final class LifecycleCommands {
             long beganNs = System.nanoTime();
             while (System.nanoTime() - beganNs < TimeUnit.SECONDS.toNanos(limitS)) {
                 String state = client.tree(Vms.GET, null, "", vm).path("state").asText();
-                // A guest whose command has ended is "stopping" while it writes all to its disks.
+                // After its command exits, a guest is "stopping" while it flushes its disks.
                 if (!SHUTTING_DOWN.contains(state)) {
                     return true;
                 }
@@ -126,7 +128,7 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "start", mixinStandardHelpOptions = true, description = "Starts stopped VMs again on their host.")
+    @Command(name = "start", mixinStandardHelpOptions = true, description = {"Start stopped VMs.", "Each VM starts on the host where it last ran."}, footer = "stardust start web")
     static final class Start extends OnVms {
         @Override
         void apply(ApiClient client, String vm) {
@@ -137,7 +139,7 @@ final class LifecycleCommands {
     @Command(
             name = "restart",
             mixinStandardHelpOptions = true,
-            description = "Stops VMs that run, and starts all that are named.")
+            description = {"Restart VMs.", "A VM that is not running is started."}, footer = "stardust restart web")
     static final class Restart extends Stop {
         @Override
         void apply(ApiClient client, String vm) {
@@ -154,7 +156,7 @@ final class LifecycleCommands {
     @Command(
             name = "kill",
             mixinStandardHelpOptions = true,
-            description = "Sends a signal to the commands that VMs are there for. A VM ends with its command.")
+            description = {"Send a signal to the main command of VMs.", "A VM stops when its main command exits."}, footer = {"stardust kill web", "stardust kill -s HUP web"})
     static final class Kill extends OnVms {
         private static final String AT_ONCE = "(?i)(SIG)?KILL|9";
 
@@ -162,7 +164,7 @@ final class LifecycleCommands {
                 names = {"-s", "--signal"},
                 paramLabel = "SIGNAL",
                 defaultValue = "KILL",
-                description = "its name or number (default: KILL, which also ends VMs that are there for no command)")
+                description = "Send this signal, given by name or number (default: KILL, which also stops a VM that has" + " no main command).")
         private String signal;
 
         @Override
@@ -172,9 +174,9 @@ final class LifecycleCommands {
                     && there.has("restart")
                     && there.path("reason").asText().contains(" follows after ");
             if (RestStates.has(there.path("state").asText()) && !revived) {
-                throw new CliException(CliException.CONFLICT, "VM " + vm + " does not run");
+                throw new CliException(CliException.CONFLICT, "VM " + vm + " is not running");
             }
-            // One whose command was killed would be restarted.
+            // Stop the VM instead of signalling it, or its restart policy would start it again.
             if (signal.matches(AT_ONCE)
                     && (there.has("restart")
                             || !(there.has("command") && there.path("ready").asBoolean()))) {
@@ -185,7 +187,7 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Removes VMs and what they wrote.")
+    @Command(name = "rm", mixinStandardHelpOptions = true, description = {"Remove VMs and their disks.", "Volumes are kept."}, footer = {"stardust rm web", "stardust rm -f web db"})
     static final class Remove extends OnVms {
         @Option(
                 names = {"-f", "--force"},

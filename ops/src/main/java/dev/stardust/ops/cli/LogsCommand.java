@@ -18,7 +18,7 @@ import picocli.CommandLine.Spec;
         name = "logs",
         mixinStandardHelpOptions = true,
         description =
-                "Prints what a VM wrote to its serial port, which has also what the command wrote that it is there for.")
+                {"Print a VM's console output.", "This is the output of the serial port, which includes the output of the VM's main command."}, footer = "stardust logs -f --tail 20 web")
 final class LogsCommand implements Callable<Integer> {
     private static final long POLL_MS = 250;
 
@@ -27,14 +27,14 @@ final class LogsCommand implements Callable<Integer> {
 
     @Option(
             names = {"-f", "--follow"},
-            description = "go on printing until the VM ends, also after it moved to another host")
+            description = "Keep printing new output until the VM stops, also across migrations.")
     private boolean follow;
 
     @Option(
             names = {"-n", "--tail"},
             paramLabel = "LINES",
             defaultValue = "-1",
-            description = "only the last LINES lines")
+            description = "Show only the last LINES lines (default: all).")
     private int tail;
 
     @Option(
@@ -48,10 +48,10 @@ final class LogsCommand implements Callable<Integer> {
             names = "--for",
             paramLabel = "SECONDS",
             defaultValue = "0",
-            description = "with -f, stop after so many seconds (default: never)")
+            description = "With -f, stop following after this many seconds (default: no limit).")
     private int forSeconds;
 
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
     @Spec
@@ -66,7 +66,7 @@ final class LogsCommand implements Callable<Integer> {
         StringBuilder held = new StringBuilder();
         boolean first = true;
         while (true) {
-            // Asked before the log, so that the last words of one that ends are read.
+            // Check the state before reading the log, so that the last output of a stopping VM is not missed.
             boolean over = follow
                     && RestStates.has(
                             client.tree(Vms.GET, null, "", vm).path("state").asText());
@@ -96,7 +96,10 @@ final class LogsCommand implements Callable<Integer> {
         return client.askWith("sinceMs=" + sinceMs, Guests.SEEK_LOG, null, vm).next();
     }
 
-    /** What is held, with ends of lines as a text has them: at a serial port each is two characters, which may come apart. */
+    /**
+     * Drains the buffer and converts CRLF to LF. A trailing CR stays buffered, because its LF may come with the next
+     * read.
+     */
     private static String taken(StringBuilder held) {
         boolean half = held.charAt(held.length() - 1) == '\r';
         String text = held.substring(0, held.length() - (half ? 1 : 0)).replace("\r\n", "\n");

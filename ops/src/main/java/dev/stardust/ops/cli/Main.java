@@ -14,35 +14,37 @@ import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** The {@code stardust} command. Loads no Pekko class: an answer within 300 ms. */
+/**
+ * Entry point of the {@code stardust} command line. It loads no Pekko classes, so that commands finish within 300 ms.
+ */
 @Command(
         name = "stardust",
         mixinStandardHelpOptions = true,
         version = "stardust 0.1.0",
-        description = "Small VMs across many Linux hosts, run as if they were one machine.")
+        description = "Run small VMs across many Linux hosts as if they were one machine.")
 public final class Main {
     private static final Map<String, Class<?>> COMMANDS = commands();
 
-    /** Commands that work on stores. */
+    /** Commands that can work on a local chunk store. */
     private static final Set<String> WITH_STORES = Set.of("image", "volume", "files");
 
-    /** Commands that end with the code of one in a guest. */
+    /** Commands that exit with the code of a guest command. */
     private static final Set<String> WITH_CODES_OF_GUESTS = Set.of("run", "exec", "attach");
 
-    /** Commands that need to know all others. */
+    /** Commands that need all other commands to be loaded. */
     private static final Set<String> ABOUT_COMMANDS = Set.of("help", "generate-completion");
 
     private Main() {}
 
-    /** Runs one command; exits with the code of the design (usage 2, not found 3, conflict 4, timeout 5, refused 6). */
+    /** Runs one command and exits: 2 for a usage error, 3 not found, 4 conflict, 5 timeout, 6 refused. */
     public static void main(String[] typed) {
-        // Else picocli looks for Groovy in every jar, and loads converters that no option has.
+        // Stop picocli from searching every jar for Groovy and from loading unused converters.
         System.setProperty("picocli.disable.closures", "true");
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
         System.exit(runTyped(typed));
     }
 
-    /** Runs the one command of this process as it was typed; gives its exit code. */
+    /** Runs this process's command line, including short forms such as {@code pull}, and returns the exit code. */
     public static int runTyped(String... typed) {
         String[] args = ShortForms.spelledOut(typed);
         WarmUp.begin(worksOnStore(args));
@@ -65,7 +67,7 @@ public final class Main {
                         || Arrays.stream(args).anyMatch(arg -> arg.equals("--store") || arg.startsWith("--store=")));
     }
 
-    /** Runs one command in this process; gives its exit code. */
+    /** Runs one command in this process and returns its exit code. */
     public static int run(String... args) {
         if (args.length > 0 && !args[0].startsWith("-") && !COMMANDS.containsKey(args[0])) {
             CliContext.current().err().println("stardust: there is no command '" + args[0] + "': see stardust --help");
@@ -77,7 +79,7 @@ public final class Main {
         return line.getOut().checkError() && outputFails() && code == 0 ? CliException.INTERNAL : code;
     }
 
-    /** Tells why the output cannot be written, unless whoever read it has seen enough. */
+    /** Reports why standard output cannot be written. A closed pipe is not an error. */
     private static boolean outputFails() {
         try {
             CliContext.current().rawOut().write('\n');
@@ -86,12 +88,12 @@ public final class Main {
             if (String.valueOf(e.getMessage()).contains("Broken pipe")) {
                 return false;
             }
-            CliContext.current().err().println("stardust: the output cannot be written: " + e.getMessage());
+            CliContext.current().err().println("stardust: cannot write to standard output: " + e.getMessage());
             return true;
         }
     }
 
-    /** What runs these arguments. */
+    /** Builds the picocli parser for these arguments. */
     static CommandLine commandLine(String... args) {
         CommandLine line = new CommandLine(new Main());
         addCommands(line, args);
@@ -108,7 +110,7 @@ public final class Main {
             command.getErr().println("stardust: " + failure.getMessage());
             command.getErr().println("try: stardust " + String.join(" ", commandPath(command)) + " --help");
             command.getErr().flush();
-            // A 2 could be the guest's.
+            // Exit code 2 could be mistaken for the guest command's.
             return WITH_CODES_OF_GUESTS.contains(command.getCommandName()) ? InGuest.OWN_FAILURE : CliException.USAGE;
         });
         return line;
@@ -187,7 +189,10 @@ public final class Main {
         return all;
     }
 
-    /** Adds the one that the first word names, since all take picocli 100 ms longer; all when it names none. */
+    /**
+     * Loads only the command that the first argument names, because loading all takes 100 ms longer. Loads all if it
+     * names none.
+     */
     private static void addCommands(CommandLine line, String... args) {
         String first = args.length == 0 ? "" : args[0];
         if (COMMANDS.containsKey(first) && !ABOUT_COMMANDS.contains(first)) {

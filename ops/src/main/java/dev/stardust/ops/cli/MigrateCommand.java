@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
         name = "migrate",
         mixinStandardHelpOptions = true,
         description =
-                "Moves a running VM to another host while it works. That goes on without this command, until --cancel.")
+                {"Live-migrate a running VM to another host.", "The migration continues if you interrupt this command. Use --cancel to stop it."}, footer = {"stardust migrate web --to node-2", "stardust migrate web --cancel"})
 final class MigrateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -25,31 +25,31 @@ final class MigrateCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Option(names = "--to", paramLabel = "HOST", description = "the host to move to")
+    @Option(names = "--to", paramLabel = "HOST", description = "Migrate the VM to this host.")
     private String to;
 
     @Option(
             names = "--max-downtime",
             paramLabel = "MS",
-            description = "how long the guest may stand still, like 50ms (default: as its host allows)")
+            description = "Limit how long the guest may be paused, in milliseconds, such as 50ms (default: the" + " --downtime-limit-ms of the source node).")
     private String downtime;
 
     @Option(
             names = "--timeout",
             paramLabel = "TIME",
-            description = "after which it is called off: 90s, 1h (default 10m)")
+            description = "Cancel the migration if it takes longer than this, such as 90s or 1h (default: 10m).")
     private String timeout;
 
     @Option(
             names = "--bandwidth",
             paramLabel = "RATE",
-            description = "the most that is sent while the guest runs, like 100MiB/s")
+            description = "Limit the transfer rate while the guest runs, in MiB/s, such as 100MiB/s (default: no limit).")
     private String bandwidth;
 
-    @Option(names = "--cancel", description = "call off the migration that is under way; the VM runs on where it is")
+    @Option(names = "--cancel", description = "Cancel the migration in progress. The VM keeps running on its current host.")
     private boolean cancel;
 
     @Spec
@@ -59,7 +59,7 @@ final class MigrateCommand implements Callable<Integer> {
     public Integer call() {
         PrintWriter out = spec.commandLine().getOut();
         if (cancel == (to != null)) {
-            throw new CliException(CliException.USAGE, "give either --to HOST or --cancel");
+            throw new CliException(CliException.USAGE, "specify either --to HOST or --cancel");
         }
         Vms.Migrate asked = new Vms.Migrate(
                 to,
@@ -75,7 +75,7 @@ final class MigrateCommand implements Callable<Integer> {
         int[] shown = {0};
         GoingRound going = new GoingRound(spec.commandLine().getErr());
         Migration result = Interruption.noting(
-                "the migration goes on: 'stardust migrate " + vm + " --cancel' calls it off",
+                "the migration continues in the background: cancel it with 'stardust migrate " + vm + " --cancel'",
                 () -> Jobs.run(
                         client,
                         Vms.MIGRATE,
@@ -98,7 +98,7 @@ final class MigrateCommand implements Callable<Integer> {
                 out,
                 result,
                 o -> o.printf(
-                        "%s runs on %s: %d ms in all, %s sent, paused for %.1f ms%s%n",
+                        "%s runs on %s: %d ms in total, %s sent, paused for %.1f ms%s%n",
                         result.vm(),
                         result.to(),
                         result.totalMs(),
@@ -109,18 +109,18 @@ final class MigrateCommand implements Callable<Integer> {
     }
 
     private static String outlook(Migration soFar) {
-        return "  the rest takes about " + soFar.estimateMs() + " ms" + slowed(soFar);
+        return "  about " + soFar.estimateMs() + " ms left" + slowed(soFar);
     }
 
     private static String slowed(Migration move) {
-        return move.slowedPercent() == 0 ? "" : ", its guest slowed by " + move.slowedPercent() + " %";
+        return move.slowedPercent() == 0 ? "" : ", guest throttled by " + move.slowedPercent() + " %";
     }
 
     private static Integer number(String option, String text, String unit) {
         if (text != null && !text.matches("[0-9]{1,9}(" + unit + ")?")) {
             throw new CliException(
                     CliException.USAGE,
-                    option + " is like 100" + unit + ", a whole number in that unit, not '" + text + "'");
+                    option + " must be a whole number of " + unit + ", like 100" + unit + ", not '" + text + "'");
         }
         return text == null ? null : Integer.valueOf(text.replace(unit, ""));
     }

@@ -8,8 +8,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A network as it is written on the command line: {@code nat}, {@code nat:PORTS} or {@code bridge:NAME}, each with
- * {@code ,limit=100Mbit} or without.
+ * Parses a {@code --net} value: {@code nat}, {@code nat:PORTS} or {@code bridge:NAME}, optionally followed by {@code
+ * ,limit=100Mbit}.
  */
 final class NetworkOption {
     private static final Pattern FORM =
@@ -17,12 +17,11 @@ final class NetworkOption {
 
     private NetworkOption() {}
 
-    /** The same as an entry of {@code networks} in a deployment file; the node checks the values. */
+    /** Returns an entry of {@code networks} in a deployment file. The node validates the values. */
     static Map<String, Object> parse(String text) {
         Matcher form = FORM.matcher(text);
         String refusal =
-                "--net is nat, nat:8080:80 or bridge:NAME of a bridge on the host, with ,limit=100Mbit after it or"
-                        + " without, not '" + text + "'";
+                "--net must be nat, nat:8080:80 or bridge:NAME, optionally followed by ,limit=100Mbit, not '" + text + "'";
         if (!form.matches()) {
             throw new CliException(CliException.USAGE, refusal);
         }
@@ -41,9 +40,9 @@ final class NetworkOption {
     }
 
     /**
-     * Ports as an entry of {@code ports} in a deployment file has them.
+     * Validates a port mapping and returns it as an entry of {@code ports} in a deployment file.
      *
-     * @param refusal what a refusal begins with
+     * @param refusal the prefix of the error message
      */
     static String port(String refusal, String text) {
         try {

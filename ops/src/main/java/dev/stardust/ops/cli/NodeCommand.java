@@ -19,7 +19,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "node",
         mixinStandardHelpOptions = true,
-        description = "Starts a node; lists hosts and takes them out.",
+        description = {"Start a node, and list, drain or remove hosts.", "A node is the Stardust process on a host."}, footer = {"stardust node start", "stardust node ls"},
         subcommands = {
             NodeCommand.Start.class,
             NodeCommand.Ls.class,
@@ -34,126 +34,120 @@ final class NodeCommand {
     @Command(
             name = "start",
             mixinStandardHelpOptions = true,
-            description = "Runs a node in the foreground until it is told to end (SIGTERM). Its VMs live on.")
+            description = {"Run a node in the foreground.", "The node runs until it receives SIGTERM. Its VMs keep running after it exits."}, footer = {"stardust node start", "stardust node start --name node-2 --bind 10.0.0.2"})
     static final class Start implements Callable<Integer> {
-        @Option(names = "--data", paramLabel = "FOLDER", description = "data folder (default: $STARDUST_DATA)")
+        @Option(names = "--data", paramLabel = "FOLDER", description = "Set the data directory (default: $STARDUST_DATA, else /var/lib/stardust for root and" + " ~/.local/share/stardust for other users).")
         private Path data;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "the host's name (default: the machine's)")
+        @Option(names = "--name", paramLabel = "NAME", description = "Set the host's name in the cluster (default: the machine's host name).")
         private String name;
 
-        @Option(names = "--bind", paramLabel = "ADDRESS", description = "address to listen on (default 127.0.0.1)")
+        @Option(names = "--bind", paramLabel = "ADDRESS", description = "Listen on this address (default: 127.0.0.1).")
         private String bind;
 
-        @Option(names = "--port-base", paramLabel = "PORT", description = "first of four ports (default 7700)")
+        @Option(names = "--port-base", paramLabel = "PORT", description = "Use four consecutive ports starting at PORT. The first is the API port (default: 7700).")
         private Integer portBase;
 
         @Option(
                 names = "--memory-mib",
                 paramLabel = "MIB",
-                description = "memory for VMs (default: 3/4 of the machine's)")
+                description = "Offer this much memory to VMs, in MiB (default: 3/4 of the host's memory).")
         private Integer memoryMib;
 
         @Option(
                 names = "--token-file",
                 paramLabel = "FILE",
-                description = "file with the API token (default: DATA/token)")
+                description = "Read the API token from this file (default: 'token' in the data directory).")
         private Path tokenFile;
 
         @Option(
                 names = "--confine",
                 paramLabel = "on|off",
-                description = "whether VM workers may do only what they need (default on; off is for debugging)")
+                description = "Sandbox the worker processes that run VMs. Turn this off only for debugging (default: on).")
         private String confine;
 
         @Option(
                 names = "--fast-boot",
                 paramLabel = "on|off",
-                description = "whether VMs go on from where others like them booted to (default on)")
+                description = "Start VMs from a cached boot, the saved state of an identical VM that has already booted" + " (default: on).")
         private String fastBoot;
 
         @Option(
                 names = "--lazy-from-mib",
                 paramLabel = "N|off",
-                description = "from what size on VMs start before their saved memory or file is all here (default 256)")
+                description = "Load saved memory and bundles of at least N MiB lazily, so that the VM starts before all" + " its data is on this host (default: 256).")
         private String lazyFromMib;
 
         @Option(
                 names = "--copy-mibs",
                 paramLabel = "N",
-                description = "MiB a second of chunks for hosts that lack their copies (default 64; 0 for none)")
+                description = "Limit background copying of missing chunk replicas to other hosts to N MiB per second. 0" + " turns the copying off (default: 64).")
         private Integer copyMibs;
 
         @Option(
                 names = "--trusted-only",
                 paramLabel = "on|off",
                 description =
-                        "whether VMs start only from files that somebody signed who is in trusted-signers (default off)")
+                        "Accept only bundles that are signed by a key in the trusted-signers file of the data" + " directory (default: off).")
         private String trustedOnly;
 
         @Option(
                 names = "--nat",
                 paramLabel = "auto|bridge|passt",
-                description = "by what guests are behind NAT: a bridge and nftables, or passt, which needs no rights"
-                        + " (default auto: what the node may do)")
+                description = "Choose how guest NAT works: bridge uses a Linux bridge and nftables, passt needs no" + " privileges (default: auto, which chooses by the node's privileges).")
         private String nat;
 
         @Option(
                 names = "--downtime-limit-ms",
                 paramLabel = "MS",
-                description = "how long a guest may stand still when it moves away; a migration that would take longer"
-                        + " is called off (default 1000)")
+                description = "Cancel a migration from this host if it would pause the guest for more than this many" + " milliseconds (default: 1000).")
         private Integer downtimeLimitMs;
 
         @Option(
                 names = "--shared-memory-mib",
                 paramLabel = "MIB",
-                description = "how much memory disks that several VMs read may take, decompressed once for all; 0 for"
-                        + " none (default: 1/8 of the machine's)")
+                description = "Use up to this much memory, in MiB, to cache decompressed disk data that several VMs" + " share. 0 turns the cache off (default: 1/8 of the host's memory).")
         private Integer sharedMemoryMib;
 
         @Option(
                 names = "--hypervisor",
                 paramLabel = "auto|kvm|qemu",
-                description = "what may run guests (default auto: KVM where a guest of the node's own proves it, and"
-                        + " QEMU); with qemu nothing opens /dev/kvm")
+                description = "Choose the hypervisor: kvm is Stardust's own VMM, and with qemu /dev/kvm is never opened" + " (default: auto, which offers QEMU, and also kvm if a test guest runs on it).")
         private String hypervisor;
 
         @Option(
                 names = "--accel",
                 paramLabel = "auto|tcg|kvm|hvf|whpx",
-                description = "what QEMU runs guests' code on (default auto: KVM where that runs Linux, else tcg)")
+                description = "Choose QEMU's accelerator (default: auto, which is kvm if it can run Linux on this host," + " else tcg).")
         private String accel;
 
         @Option(
                 names = "--registry",
                 paramLabel = "[http://]HOST[:PORT]",
-                description = "where images come from whose names say no registry; 'run' pulls them from there, too")
+                description = "Pull from this image registry when an image name has no registry host. 'stardust run' then" + " pulls missing images automatically (default: docker.io, without automatic pulls).")
         private String registry;
 
         @Option(
                 names = "--registry-mirror",
                 paramLabel = "[REGISTRY=][http://]HOST[:PORT]",
-                description = "who is asked before a registry (default: before docker.io); several with commas")
+                description = "Try this mirror before REGISTRY (default for REGISTRY: docker.io). Separate several" + " mirrors with commas.")
         private String registryMirror;
 
         @Option(
                 names = "--zstd-level",
                 paramLabel = "N",
-                description = "how much chunks are compressed, from 1 (fast) to 19 (small) (default "
-                        + ChunkCodec.DEFAULT_LEVEL + ")")
+                description = "Set the zstd compression level for chunks, from 1 (fastest) to 19 (smallest) (default: " + ChunkCodec.DEFAULT_LEVEL + ").")
         private Integer zstdLevel;
 
         @Option(
                 names = "--mtu",
                 paramLabel = "BYTES",
-                description = "the largest IP packets that the way to other nodes takes (default 1500, or what this"
-                        + " host's interface takes if that is less)")
+                description = "Set the MTU of the network between nodes, in bytes (default: 1500, or the MTU of this" + " host's interface if that is lower).")
         private Integer mtu;
 
         @Option(
                 names = "--insecure",
-                description = "make or be in a cluster without TLS although --bind is outside loopback")
+                description = "Allow creating or joining a cluster without TLS even though --bind is not a loopback address.")
         private boolean insecure;
 
         @Override
@@ -193,7 +187,7 @@ final class NodeCommand {
         }
     }
 
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "Lists the cluster's hosts.")
+    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List the hosts in the cluster.", footer = "stardust node ls")
     static final class Ls extends AskCommand<Host[]> {
         @Override
         Host[] ask(ApiClient client) {
@@ -223,7 +217,7 @@ final class NodeCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Shows a node: what runs guests on it, and why.")
+            description = {"Show a node's status, hypervisors and memory use.", "Describes the node you connect to (see --node), including why a hypervisor is not usable."}, footer = "stardust node inspect --node 10.0.0.2:7700")
     static final class Inspect extends AskCommand<Inspected> {
         @Override
         Inspected ask(ApiClient client) {
@@ -268,6 +262,6 @@ final class NodeCommand {
         }
     }
 
-    /** A node and what it takes of memory, in one object. */
+    /** A node's description and memory use, printed as one JSON object. */
     record Inspected(@JsonUnwrapped Self node, Nodes.Memory memory) {}
 }

@@ -17,7 +17,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import picocli.CommandLine.Option;
 
-/** Which node to talk to, and with which token: flags, else environment, else the local defaults. */
+/**
+ * Options that select the node and the API token. Flags take precedence over environment variables, then local defaults
+ * apply.
+ */
 final class NodeOptions {
     private static final String HTTPS = "https://";
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
@@ -25,13 +28,13 @@ final class NodeOptions {
     @Option(
             names = "--node",
             paramLabel = "HOST:PORT",
-            description = "the node to talk to (default: $STARDUST_NODE, else 127.0.0.1:7700)")
+            description = "Connect to this node (default: $STARDUST_NODE, else 127.0.0.1:7700).")
     private String node;
 
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "file with the API token (default: $STARDUST_TOKEN_FILE, else 'token' in the data folder)")
+            description = "Read the API token from this file (default: $STARDUST_TOKEN_FILE, else 'token' in the data" + " directory).")
     private Path tokenFile;
 
     private final Set<String> printedWarnings = ConcurrentHashMap.newKeySet();
@@ -52,14 +55,14 @@ final class NodeOptions {
             Proxies proxies = namesThisMachine(host, HOST_NAME)
                     ? Proxies.NONE
                     : new Proxies(CliContext.current().environment());
-            // What stays on this machine needs no handshake, which takes a command twice as long.
+            // Local connections skip TLS, whose handshake doubles the run time of a command.
             boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
             return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn);
         } catch (NoSuchFileException e) {
             throw new CliException(
-                    CliException.REFUSED, "TLS takes " + authority + ": copy it from a node's data folder");
+                    CliException.REFUSED, "TLS needs the cluster's CA certificate at " + authority + ": copy it from a node's data directory");
         } catch (IOException e) {
-            throw new CliException(CliException.REFUSED, "cannot speak TLS to " + address + ": " + e.getMessage());
+            throw new CliException(CliException.REFUSED, "cannot set up TLS for " + address + ": " + e.getMessage());
         }
     }
 
@@ -87,7 +90,7 @@ final class NodeOptions {
         return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
     }
 
-    /** Whether one is named, is at the usual port, or has ever run here with the usual data folder. */
+    /** Whether a node is configured, listens on the default port, or has ever used the default data directory. */
     boolean isKnown() {
         return node != null
                 || tokenFile != null

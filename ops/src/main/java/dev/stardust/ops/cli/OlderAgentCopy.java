@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
-/** Copies with a guest whose agent is of before it packed and unpacked files: it runs on from an earlier version. */
+/** Fallback for {@code stardust cp} when a VM still runs an older guest agent that cannot pack and unpack files. */
 final class OlderAgentCopy {
     private static final String STREAM = "-";
 
@@ -17,13 +17,12 @@ final class OlderAgentCopy {
         this.folder = folder;
     }
 
-    /** One end is in a guest, the other one is here and has no VM. */
+    /** Copies between a VM and this machine. The VM name of the local side is null. */
     void run(String fromVm, String source, String toVm, String target) throws IOException {
         if (fromVm != null && toVm != null) {
             throw new CliException(
                     CliException.REFUSED,
-                    "the agent of " + fromVm + " or " + toVm
-                            + " is older than copies between VMs: copy to this host first," + " or restart these VMs");
+                    "cannot copy between VMs: the guest agent of " + fromVm + " or " + toVm + " is too old. Copy through this machine, or restart the VMs");
         }
         if (toVm != null) {
             upload(source, toVm, target);
@@ -71,7 +70,7 @@ final class OlderAgentCopy {
     private void requireRecursive(String what) {
         if (!folder) {
             throw new CliException(
-                    CliException.USAGE, what + " is a folder, and the guest's agent an older one: copy it with -r");
+                    CliException.USAGE, what + " is a directory, and the VM runs an older guest agent: copy it with -r");
         }
     }
 }

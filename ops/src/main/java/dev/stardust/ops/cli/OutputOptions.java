@@ -6,26 +6,25 @@ import java.io.PrintWriter;
 import java.util.function.Consumer;
 import picocli.CommandLine.Option;
 
-/** How an answer is printed. */
+/** Options that select the output format: table, JSON, names only or a template. */
 final class OutputOptions {
-    /** Forms of output. */
     enum Form {
         table,
         json
     }
 
-    @Option(names = "-o", paramLabel = "FORM", defaultValue = "table", description = "table or json (default table)")
+    @Option(names = "-o", paramLabel = "FORM", defaultValue = "table", description = "Set the output format: table or json (default: table).")
     private Form form;
 
     @Option(
             names = {"-q", "--quiet"},
-            description = "names only")
+            description = "Print only names.")
     private boolean quiet;
 
     @Option(
             names = "--format",
             paramLabel = "TEMPLATE",
-            description = "a line for each, with fields of -o json, as in '{{.name}} {{.state}}'; or json")
+            description = "Print one line per item from a template with the fields of -o json, such as '{{.name}}" + " {{.state}}'. The value json prints JSON.")
     private String template;
 
     boolean quiet() {

@@ -9,18 +9,16 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "pack",
         mixinStandardHelpOptions = true,
-        description = {
-            "Puts a VM into one file, which 'stardust run FILE' starts on any cluster.",
-            "A running VM goes on, and is packed as it is now; a snapshot as it was."
-        })
+        description = {"Save a VM or snapshot as a single portable file (a bundle).", "'stardust run FILE' starts the bundle on any cluster. A running VM is packed in its"
++ " current state and keeps running."}, footer = "stardust pack web -o web.smolmachine")
 final class PackCommand extends Packing {
-    @Parameters(paramLabel = "VM|SNAPSHOT")
+    @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
 
     @Option(
             names = {"-o", "--output"},
             paramLabel = "FILE",
-            description = "the file (default: the name with " + BundleRun.SUFFIX + ")")
+            description = "Write the bundle to this file (default: the name of the VM or snapshot followed by " + BundleRun.SUFFIX + ").")
     private Path output;
 
     @Override

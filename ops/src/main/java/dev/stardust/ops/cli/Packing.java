@@ -15,7 +15,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Puts a VM into a file. */
+/** Base class for commands that write a VM or snapshot to a bundle (.smolmachine file). */
 abstract class Packing implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -26,22 +26,22 @@ abstract class Packing implements Callable<Integer> {
     @ArgGroup
     private Memory memory;
 
-    /** Whether its memory comes along. */
+    /** Mutually exclusive options for whether the bundle includes the VM's memory. */
     private static final class Memory {
-        @Option(names = "--with-state", description = "refuse a VM that did not run, and has no memory to go on from")
+        @Option(names = "--with-state", description = "Require the VM's memory: fail if the VM is not running or the snapshot has no memory" + " (default: include memory if there is any).")
         private boolean with;
 
-        @Option(names = "--disk-only", description = "leave its memory out: it boots from its disks")
+        @Option(names = "--disk-only", description = "Leave the memory out, so that the VM boots from its disks when the bundle is run.")
         private boolean without;
     }
 
-    @Option(names = "--level", paramLabel = "N", description = "zstd level from 1 (fast) to 19 (small) (default 3)")
+    @Option(names = "--level", paramLabel = "N", description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: 3).")
     private int level = 3;
 
-    @Option(names = "--sign", paramLabel = "KEY", description = "sign it with this file of 'stardust bundle keygen'")
+    @Option(names = "--sign", paramLabel = "KEY", description = "Sign the bundle with this key file from 'stardust bundle keygen'.")
     private Path key;
 
-    @Option(names = "--encrypt", description = "encrypt it with a password")
+    @Option(names = "--encrypt", description = "Encrypt the bundle with a password.")
     private boolean encrypt;
 
     @Spec
@@ -50,7 +50,7 @@ abstract class Packing implements Callable<Integer> {
     int pack(String of, Path target) throws IOException {
         if (Files.isDirectory(target)
                 || !Files.isDirectory(target.toAbsolutePath().getParent())) {
-            throw new CliException(CliException.USAGE, target + " must be a file in a folder that is there");
+            throw new CliException(CliException.USAGE, "cannot write " + target + ": it is a directory, or its parent directory does not exist");
         }
         BundleWriter.Options options = options();
         Boolean wanted = memory == null ? null : Boolean.valueOf(memory.with && !memory.without);
@@ -66,7 +66,7 @@ abstract class Packing implements Callable<Integer> {
                 "%s: %s, %s%s%s%n",
                 target,
                 Units.bytes(Files.size(target)),
-                vm.hasMemory() ? "memory and disks" : "disks alone",
+                vm.hasMemory() ? "memory and disks" : "disks only",
                 encrypt ? ", encrypted" : "",
                 key == null ? "" : ", signed by " + options.signer().signer().name());
         out.flush();
@@ -75,11 +75,11 @@ abstract class Packing implements Callable<Integer> {
 
     private BundleWriter.Options options() throws IOException {
         if (password.given() && !encrypt) {
-            throw new CliException(CliException.USAGE, "--password-file is for --encrypt: add that");
+            throw new CliException(CliException.USAGE, "--password-file requires --encrypt");
         }
         try {
             SigningKey signer = key == null ? null : SigningKey.read(key);
-            return new BundleWriter.Options(level, encrypt ? password.choose("the new file") : null, signer);
+            return new BundleWriter.Options(level, encrypt ? password.choose("the new bundle") : null, signer);
         } catch (IllegalArgumentException e) {
             throw new CliException(CliException.USAGE, "--level: " + e.getMessage());
         }

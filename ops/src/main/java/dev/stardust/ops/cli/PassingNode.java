@@ -18,7 +18,10 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
-/** A node of its own for VMs that run without a cluster: it ends with them or with the command, and nothing of it stays. */
+/**
+ * A temporary node that runs a bundle without a cluster ({@code run --alone}). When its VMs are removed or the CLI
+ * exits, the node is stopped and all its data is deleted.
+ */
 final class PassingNode {
     private static final int START_MS = 120_000;
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -34,27 +37,26 @@ final class PassingNode {
             throw new IOException(HostSystem.needsLinux("a VM without a cluster") + ": start a node first");
         }
         this.err = err;
-        // Disks do not belong into /tmp, which may be memory.
+        // Avoid /tmp, which may be a tmpfs and too small for disks.
         Path temporary =
                 CliContext.current().path(CliContext.current().environment().getOrDefault("TMPDIR", "/var/tmp"));
         cluster = new LocalCluster(Files.createTempDirectory(temporary, "stardust-"), List.of());
         node = cluster.add("alone", "127.0.0.1", LocalCluster.freePortBase(1), UnaryOperator.identity());
     }
 
-    /** Has VMs started on it, and waits until all are removed. */
+    /** Starts the node, lets {@code start} create VMs on it, and waits until all VMs are removed. */
     void serve(Consumer<ApiClient> start) throws IOException {
         Runtime.getRuntime().addShutdownHook(new Thread(this::end, "end-node"));
         try {
             ApiClient client = begin();
             start.accept(client);
-            err.println("stardust: it runs without a cluster until Ctrl-C or 'stardust rm'; what it wrote is gone then,"
-                    + " unless 'stardust pack' kept it. Other commands reach it after");
+            err.println("stardust: the VM runs without a cluster until Ctrl-C or 'stardust rm'. Its data is then" + " deleted, unless you save it with 'stardust pack'. To use other commands with it, run:");
             err.println("  export STARDUST_NODE=" + node.address() + ":" + node.portBase() + " STARDUST_TOKEN_FILE="
                     + cluster.tokenFile());
             err.flush();
             awaitRemoved(client);
         } catch (CliException e) {
-            if (!ended) { // Else a signal has taken the node away.
+            if (!ended) { // Otherwise the failure comes from the shutdown hook stopping the node.
                 throw e;
             }
         } finally {
@@ -70,18 +72,17 @@ final class PassingNode {
         Process process = cluster.start(node);
         ApiClient client = cluster.client(node);
         LocalCluster.await(
-                "its node listens", START_MS, () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
+                "the temporary node is listening", START_MS, () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
         if (!process.isAlive()) {
             throw new CliException(
                     CliException.REFUSED,
-                    "no node could be started for it: "
-                            + Files.readString(node.data().resolve("node.log")).strip());
+                    "cannot start a temporary node for the VM: " + Files.readString(node.data().resolve("node.log")).strip());
         }
         client.ask(Nodes.INIT, null);
         return client;
     }
 
-    /** Not until they are at rest: such a one may be started or packed yet. */
+    /** Waits for removal, not for a stop, because a stopped VM can still be started or packed. */
     private void awaitRemoved(ApiClient client) {
         Map<String, String> states = new HashMap<>();
         for (Vms.Vm[] vms = vms(client); vms.length > 0; vms = vms(client)) {
@@ -97,7 +98,10 @@ final class PassingNode {
         }
     }
 
-    /** VMs outlive a node that is busy or dies, and so must their data. */
+    /**
+     * Lists the VMs, retrying until the node responds. VMs outlive a busy or dead node, so their data must not be
+     * deleted.
+     */
     private Vms.Vm[] vms(ApiClient client) {
         while (!ended) {
             try {
@@ -114,10 +118,9 @@ final class PassingNode {
         if (!ended && LocalCluster.nodeProcesses(node).isEmpty()) {
             try {
                 cluster.start(node);
-                err.println("stardust: its node died and is started again: see "
-                        + node.data().resolve("node.log"));
+                err.println("stardust: the temporary node died and is being restarted: see " + node.data().resolve("node.log"));
             } catch (IOException e) {
-                err.println("stardust: its node died and cannot be started yet: " + e.getMessage());
+                err.println("stardust: the temporary node died and cannot be restarted yet: " + e.getMessage());
             }
             err.flush();
         }
@@ -129,13 +132,13 @@ final class PassingNode {
         }
         ended = true;
         try {
-            // By the node, which takes their networks away too.
+            // Remove the VMs through the node, which also removes their networks.
             ApiClient client = cluster.client(node);
             for (Vms.Vm vm : client.ask(Vms.LIST, null)) {
                 client.delete("/vms/" + ApiClient.escape(vm.name()) + "?force=true");
             }
         } catch (CliException e) {
-            // It has not come as far as that, or is dead; whatever runs is killed.
+            // The node has not started or is dead. Any remaining processes are killed below.
         }
         cluster.close();
         LocalCluster.deleteTree(cluster.folder());

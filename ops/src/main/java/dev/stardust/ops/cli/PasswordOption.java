@@ -6,35 +6,35 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import picocli.CommandLine.Option;
 
-/** The password of an encrypted bundle: from a file, or typed. */
+/** Reads the password of an encrypted bundle from a file or a terminal prompt. */
 final class PasswordOption {
     private static final int SHORTEST = 8;
 
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
-            description = "file whose first line is the password of an encrypted bundle (default: it is asked for)")
+            description = "Read the password of an encrypted bundle from the first line of this file (default: prompt" + " for it).")
     private Path file;
 
     boolean given() {
         return file != null;
     }
 
-    /** That of the bundle {@code name}. */
+    /** Reads the password of an existing bundle. */
     char[] read(String name) throws IOException {
-        return file == null ? typed("Password of " + name + ": ") : ofFile();
+        return file == null ? typed("Password for " + name + ": ") : ofFile();
     }
 
-    /** A new one, which is typed twice. */
+    /** Reads a new password. At a prompt, it must be typed twice. */
     char[] choose(String name) throws IOException {
         char[] password = read(name);
         if (password.length < SHORTEST) {
             throw new CliException(
                     CliException.USAGE,
-                    "a password has at least " + SHORTEST + " characters: whoever has the file can try many");
+                    "the password must have at least " + SHORTEST + " characters, because anyone who has the file can try to guess it");
         }
-        if (file == null && !Arrays.equals(password, typed("The same again: "))) {
-            throw new CliException(CliException.USAGE, "these are two passwords: begin again");
+        if (file == null && !Arrays.equals(password, typed("Repeat the password: "))) {
+            throw new CliException(CliException.USAGE, "the passwords do not match: try again");
         }
         return password;
     }
@@ -48,7 +48,7 @@ final class PasswordOption {
         char[] password = terminal ? System.console().readPassword("%s", prompt) : null;
         if (password == null) {
             throw new CliException(
-                    CliException.USAGE, "there is no terminal to type a password at: give one by --password-file");
+                    CliException.USAGE, "cannot prompt for a password without a terminal: use --password-file");
         }
         return password;
     }

@@ -11,12 +11,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "plan",
         mixinStandardHelpOptions = true,
-        description = "Shows what deploying a file would do, and keeps that for an hour for 'deploy --plan'.")
+        description = {"Preview a deployment and save the plan.", "The plan is kept for one hour. Apply it with 'stardust deploy --plan ID'."}, footer = "stardust plan shop.yaml")
 final class PlanCommand extends AskCommand<Plan> {
     @Mixin
     private FileOptions options;
 
-    @Parameters(paramLabel = "FILE", description = "the file; - for standard input")
+    @Parameters(paramLabel = "FILE", description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Override
@@ -29,6 +29,6 @@ final class PlanCommand extends AskCommand<Plan> {
     @Override
     void show(PrintWriter out, Plan plan) {
         DeployCommand.changes(plan).print(out);
-        out.println("to do just this: stardust deploy --plan " + plan.id());
+        out.println("to apply this plan: stardust deploy --plan " + plan.id());
     }
 }

@@ -10,12 +10,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "port",
         mixinStandardHelpOptions = true,
-        description = "Shows which ports of its host lead to a VM, or to one port of it.")
+        description = "List the published ports of a VM.", footer = {"stardust port web", "stardust port web 80"})
 final class PortCommand extends AskCommand<Port[]> {
-    @Parameters(index = "0", paramLabel = "VM")
+    @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "PORT[/udp]", description = "a port of the guest")
+    @Parameters(index = "1", arity = "0..1", paramLabel = "PORT[/udp]", description = "Guest port to look up (default: all published ports).")
     private String wanted;
 
     @Override
@@ -28,7 +28,7 @@ final class PortCommand extends AskCommand<Port[]> {
         Port[] one =
                 Arrays.stream(all).filter(port -> inGuest(port).equals(whole)).toArray(Port[]::new);
         if (one.length == 0) {
-            throw new CliException(CliException.NOT_FOUND, "no port of its host leads to " + whole + " of " + vm);
+            throw new CliException(CliException.NOT_FOUND, "port " + whole + " of " + vm + " is not published");
         }
         return one;
     }

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli;
 
-/** Texts of others as a terminal may have them: they may be made to play tricks with it. */
+/** Replaces control characters in untrusted text, so that the text cannot send escape sequences to the terminal. */
 final class Printable {
     private Printable() {}
 

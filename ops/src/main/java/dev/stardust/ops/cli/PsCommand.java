@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-@Command(name = "ps", mixinStandardHelpOptions = true, description = "Lists the cluster's VMs.")
+@Command(name = "ps", mixinStandardHelpOptions = true, description = "List VMs.", footer = {"stardust ps", "stardust ps -q --filter state=running"})
 final class PsCommand extends AskCommand<Vm[]> {
     private static final Map<String, BiPredicate<Vm, String>> FILTERS = Map.of(
             "label",
@@ -32,15 +32,14 @@ final class PsCommand extends AskCommand<Vm[]> {
             names = {"-f", "--filter"},
             paramLabel = "WHAT=TEXT",
             description =
-                    "only those with that label (label=NAME or label=NAME=TEXT), name (a part of it), state, host or"
-                            + " deployment (repeatable; all must fit)")
+                    "Show only VMs that match label=NAME, label=NAME=TEXT, name=SUBSTRING, state=STATE," + " host=HOST or deployment=NAME. Repeatable; all filters must match.")
     private List<String> filters = List.of();
 
     @Option(
             names = {"-a", "--all"},
-            description = "also those that do not run: they are always shown")
+            description = "Accepted for Docker compatibility. Stopped VMs are always listed.")
     void all(boolean wanted) {
-        // There is nothing to do for it.
+        // Stopped VMs are always listed.
     }
 
     @Override
@@ -57,13 +56,12 @@ final class PsCommand extends AskCommand<Vm[]> {
         if (filter == null || parts.length == 1) {
             throw new CliException(
                     CliException.USAGE,
-                    "--filter is one of " + String.join(", ", new TreeSet<>(FILTERS.keySet()))
-                            + " and a text, as in state=running, not '" + text + "'");
+                    "--filter must be KEY=VALUE with one of the keys " + String.join(", ", new TreeSet<>(FILTERS.keySet())) + ", as in state=running, not '" + text + "'");
         }
         return vm -> filter.test(vm, parts[1]);
     }
 
-    /** Container tools say "exited" of all that are at rest. */
+    /** Accepts Docker's state "exited" for every VM that is stopped, ended or failed. */
     private static boolean isIn(Vm vm, String state) {
         return vm.state().equals(state) || (state.equals("exited") && RestStates.has(vm.state()));
     }
@@ -94,7 +92,7 @@ final class PsCommand extends AskCommand<Vm[]> {
         return table;
     }
 
-    /** The state, and what is known of the guest of a VM that runs. */
+    /** Returns the state, with the health or readiness of a running VM. */
     private static String state(Vm vm) {
         if (!vm.state().equals("running")) {
             return vm.state();

@@ -6,7 +6,7 @@ import org.jline.terminal.Size;
 import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
 
-/** This process's terminal, whose every key is somebody else's until it is closed. Loads JLine. */
+/** Puts the CLI's terminal into raw mode until closed, so that every key reaches the guest. Loads JLine. */
 final class RawTerminal implements AutoCloseable {
     private final Terminal terminal;
     private final Attributes before;
@@ -15,7 +15,7 @@ final class RawTerminal implements AutoCloseable {
         this.terminal = terminal;
         this.before = terminal.enterRawMode();
         makeTransparent(terminal);
-        // JLine lets reads give up after 100 ms without a key, which to a stream is its end.
+        // JLine makes reads time out after 100 ms, which a stream would treat as the end of input.
         Attributes patient = terminal.getAttributes();
         patient.setControlChar(Attributes.ControlChar.VMIN, 1);
         patient.setControlChar(Attributes.ControlChar.VTIME, 0);
@@ -26,7 +26,7 @@ final class RawTerminal implements AutoCloseable {
         return new RawTerminal(TerminalBuilder.builder().system(true).build());
     }
 
-    /** Every key is the guest's, Ctrl-C too, and what it prints is not changed. */
+    /** Turns off signal keys such as Ctrl-C, and all output processing. */
     static void makeTransparent(Terminal terminal) {
         Attributes raw = terminal.getAttributes();
         raw.setLocalFlag(Attributes.LocalFlag.ISIG, false);
@@ -46,7 +46,7 @@ final class RawTerminal implements AutoCloseable {
         return terminal.getSize();
     }
 
-    /** From now on {@code task} runs when the size has changed. */
+    /** Runs {@code task} whenever the terminal is resized. */
     void onResize(Runnable task) {
         terminal.handle(Terminal.Signal.WINCH, signal -> task.run());
     }

@@ -10,12 +10,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "reset",
         mixinStandardHelpOptions = true,
-        description = "Lets a VM begin as it was made. How it is now is kept as a snapshot first.")
+        description = {"Reset a VM to the state in which it was created.", "A snapshot of the current state is taken first, unless --forget is given."}, footer = "stardust reset web")
 final class ResetCommand extends AskCommand<Restored> {
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Option(names = "--forget", description = "do not keep how it is now")
+    @Option(names = "--forget", description = "Do not take a snapshot of the current state first.")
     private boolean forget;
 
     @Override
@@ -25,6 +25,6 @@ final class ResetCommand extends AskCommand<Restored> {
 
     @Override
     void show(PrintWriter out, Restored done) {
-        out.println(done.vm() + " is as it was made" + SnapshotCommand.kept(done));
+        out.println(done.vm() + " was reset to its initial state" + SnapshotCommand.kept(done));
     }
 }

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli;
 
 import java.util.Set;
 
-/** States of VMs that do nothing until somebody starts them. */
+/** The states in which a VM is not running until it is started again: stopped, ended and failed. */
 final class RestStates {
     private static final Set<String> ALL = Set.of("stopped", "ended", "failed");
 

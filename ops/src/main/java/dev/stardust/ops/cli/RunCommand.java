@@ -25,13 +25,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "run",
         mixinStandardHelpOptions = true,
-        description = {
-            "Starts one VM.",
-            "With the name of an image: for one command, whose input, output and exit code are this one's; 127 if there is no"
-                    + " such command, 126 if it cannot be run, 125 if anything else went wrong."
-        })
+        description = {"Create and start a VM.", "With an IMAGE, the VM runs one main command and stops when it exits. Unless -d is given,"
++ " the command's output and exit code become those of 'stardust run'. The exit code is 127 if"
++ " the command was not found, 126 if it could not be run, and 125 for any other error."}, footer = {"stardust run --rm -it debian-12 bash", "stardust run -d --name web -p 8080:80 -v site:/var/www busybox httpd -f -h /var/www", "stardust run --name web-2 --from web-1", "stardust run web.smolmachine"})
 final class RunCommand implements Callable<Integer> {
-    /** What installers and live systems need at least. */
+    /** The minimum that installers and live systems need. */
     private static final String ISO_MEMORY = "512MiB";
 
     @Mixin
@@ -40,80 +38,77 @@ final class RunCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "the VM's name (needed, but for an image or an ISO)")
+    @Option(names = "--name", paramLabel = "NAME", description = "Name the VM (default: derived from the image, ISO or bundle; required otherwise).")
     private String name;
 
     @Option(
             names = {"--image", "--disk"},
             paramLabel = "IMAGE[,OPTION...]",
             description =
-                    "image that a disk of it starts as (repeatable); options: readonly, limit=100MiB/s, iops=1000")
+                    "Attach a disk created from this image. Options: readonly, limit=100MiB/s, iops=1000." + " Repeatable.")
     private List<String> images = List.of();
 
     @Option(
             names = {"--from", "--base"},
             paramLabel = "SAVED",
-            description = "go on from a snapshot or a base instead of booting")
+            description = "Resume from this snapshot or base (a saved template of a running VM) instead of booting.")
     private String base;
 
     @Option(
             names = {"-m", "--memory"},
             paramLabel = "SIZE",
-            description = "guest memory, e.g. 256MiB (default of an image)")
+            description = "Set the guest's memory, such as 1GiB (default: 256MiB for an image, 512MiB for an ISO).")
     private String memory;
 
-    @Option(names = "--cpus", paramLabel = "N", converter = WholeCpus.class, description = "number of CPUs (default 1)")
+    @Option(names = "--cpus", paramLabel = "N", converter = WholeCpus.class, description = "Set the number of virtual CPUs (default: 1).")
     private Integer cpus;
 
     @Option(
             names = "--cpu",
             paramLabel = "MODEL",
             description =
-                    "what the guest sees: host, or x86-64-v2 or -v3 to move between different CPUs (default host)")
+                    "Set the CPU model: host, x86-64-v2 or x86-64-v3. The last two allow migration between" + " hosts with different CPUs (default: host).")
     private String cpu;
 
     @Option(
             names = "--kernel",
             paramLabel = "FILE",
             description =
-                    "Linux (bzImage or vmlinux) or another ELF64 kernel, on the hosts under the same path (default:"
-                            + " the built-in test guest)")
+                    "Boot this kernel file: Linux (bzImage or vmlinux) or another ELF64 kernel. It must have" + " the same path on every host (default without IMAGE: the built-in test guest).")
     private Path kernel;
 
-    @Option(names = "--initrd", paramLabel = "FILE", description = "the kernel's initial RAM disk")
+    @Option(names = "--initrd", paramLabel = "FILE", description = "Load this initial RAM disk with --kernel.")
     private Path initrd;
 
     @Option(
             names = "--module",
             paramLabel = "FILE[,WORDS]",
-            description = "a file for a Multiboot kernel, and the words that it gets with that (repeatable)")
+            description = "Load this file as a module of a Multiboot kernel, with WORDS as the module's command line." + " Repeatable.")
     private List<String> modules = List.of();
 
     @Option(
             names = {"--cmdline", "--args"},
             paramLabel = "TEXT",
-            description = "the kernel's command line; with an IMAGE, words behind its own")
+            description = "Set the kernel command line. With an IMAGE, the text is appended to the image's kernel" + " command line.")
     private String args;
 
     @Option(
             names = "--boot",
             paramLabel = "HOW",
-            description = "how the kernel is started: auto, linux, pvh or elf64 (default auto: as its file asks)")
+            description = "Choose the boot protocol: auto, linux, pvh or elf64 (default: auto, detected from the" + " kernel file).")
     private String boot;
 
     @Option(
             names = {"--net", "--network"},
             paramLabel = "NETWORK",
             description =
-                    "nat (default of an image), none, bridge:NAME of a bridge on the host, or nat:8080:80 for a port of the"
-                            + " host that leads to one of the guest (repeatable); with ,limit=100Mbit for what it may send"
-                            + " and receive")
+                    "Connect a network: nat, nat:8080:80 (NAT with a published port), bridge:NAME (a bridge on" + " the host) or none. Append ,limit=100Mbit to limit traffic in each direction. Repeatable" + " (default for an image: nat).")
     private List<String> networks = List.of();
 
     @Option(
             names = "--hypervisor",
             paramLabel = "KIND",
-            description = "kvm or qemu (default: what the host finds best)")
+            description = "Choose the hypervisor: kvm (Stardust's own VMM) or qemu (default: chosen by the host).")
     private String hypervisor;
 
     @Mixin
@@ -128,41 +123,40 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--alone",
             description =
-                    "run a .smolmachine file without a cluster, until Ctrl-C; nothing of it stays (default where no node is known)")
+                    "Run a bundle on a temporary node, without a cluster, until Ctrl-C. All its data is deleted" + " afterwards (default if no node is configured or running).")
     private boolean alone;
 
     @Option(
             names = "--restart",
             paramLabel = "POLICY",
             description =
-                    "when it starts again by itself: never (default), on-failure[:N], unless-stopped or always. Without --host also on another host when its own dies, from its images or the saved disks that it started from")
+                    "Set the restart policy: never, on-failure[:N], unless-stopped or always (default: never)." + " Without --host, the VM is also restarted on another host if its host dies, from its" + " images or the saved disks that it started from.")
     private String restart;
 
-    @Option(names = "--host", paramLabel = "HOST", description = "the host to run on (default: the scheduler's choice)")
+    @Option(names = "--host", paramLabel = "HOST", description = "Run the VM on this host (default: chosen by the scheduler).")
     private String host;
 
     @Option(
             names = "--save-base",
             paramLabel = "BASE",
-            description = "once the guest prints --save-when, keep its memory, devices and disks as a base")
+            description = "Save the VM's memory, devices and disks as a base with this name once the guest prints the" + " --save-when line.")
     private String saveBase;
 
     @Option(
             names = "--save-when",
             paramLabel = "LINE",
             defaultValue = "ready",
-            description = "the line that tells that the guest is ready to be saved (default: ready)")
+            description = "With --save-base, wait until the guest prints this line (default: ready).")
     private String saveWhen;
 
     @Option(
             names = "--iso-boot",
             paramLabel = "HOW",
             description =
-                    "how an ISO starts: fast, by what its boot loader's configuration names (default), or bios, by its"
-                            + " own boot loader on SeaBIOS")
+                    "Choose how an ISO boots: fast loads the kernel named in its boot menu directly, bios runs" + " its own boot loader on SeaBIOS (default: fast).")
     private String isoBoot;
 
-    @Option(names = "--iso-entry", paramLabel = "ENTRY", description = "number, title or id in the ISO's boot menu")
+    @Option(names = "--iso-entry", paramLabel = "ENTRY", description = "Boot this entry of the ISO's boot menu, given by number, title or id (default: the menu's" + " default entry).")
     private String isoEntry;
 
     @Parameters(
@@ -170,9 +164,9 @@ final class RunCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "IMAGE",
             description = {
-                "an image of the cluster that is started, or",
-                "a .smolmachine file of 'stardust pack', here or on a web server, whose VM goes on from its moment, or",
-                "an ISO file that the node can read: imported, put into the CD drive and started"
+                "What to run: the name of an image in the cluster;",
+                "or the path or URL of a .smolmachine bundle from 'stardust pack', which resumes where it" + " was packed;",
+                "or the path of an .iso file, which is imported and booted from the CD drive."
             })
     private String word;
 
@@ -180,7 +174,7 @@ final class RunCommand implements Callable<Integer> {
             index = "1..*",
             arity = "0..*",
             paramLabel = "COMMAND",
-            description = "the program in the image and its arguments (default: the image's own)")
+            description = "Program to run in the guest, and its arguments (default: the image's command).")
     private List<String> command = List.of();
 
     @Spec
@@ -190,7 +184,7 @@ final class RunCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         if (!modules.isEmpty() && kernel == null) {
             throw new ParameterException(
-                    spec.commandLine(), "--module is for a Multiboot kernel: name one by --kernel");
+                    spec.commandLine(), "--module requires a Multiboot kernel: specify one with --kernel");
         }
         if (word != null && BundleRun.isNamedBy(word)) {
             return runBundle();
@@ -201,19 +195,19 @@ final class RunCommand implements Callable<Integer> {
                 && BundleFile.seemsOne(CliContext.current().path(word))) {
             throw new CliException(
                     CliException.USAGE,
-                    word + " is a packed VM, which is run by a name that ends in " + BundleRun.SUFFIX + ": rename it");
+                    word + " is a bundle, but 'run' recognizes bundles by the suffix " + BundleRun.SUFFIX + ": rename the file");
         }
         bundle.requireNone();
         if (alone) {
             throw new CliException(
                     CliException.USAGE,
-                    "--alone is for a " + BundleRun.SUFFIX + " file, which has all that its VM needs");
+                    "--alone applies only to a " + BundleRun.SUFFIX + " bundle");
         }
         if (word != null && !word.endsWith(".iso")) {
             return runImage();
         }
         if (!command.isEmpty()) {
-            throw new CliException(CliException.USAGE, "an ISO takes no command: its system is at 'stardust console'");
+            throw new CliException(CliException.USAGE, "an ISO cannot be given a COMMAND: start it without one, then use 'stardust console'");
         }
         ofImage.requireNone();
         Path iso = word == null ? null : CliContext.current().path(word);
@@ -228,7 +222,7 @@ final class RunCommand implements Callable<Integer> {
         if (name == null) {
             throw new CliException(
                     CliException.USAGE,
-                    "run needs an image ('stardust image ls'), or --name for a VM of something else");
+                    "run needs an IMAGE (see 'stardust image ls'), or --name for a VM that starts from --from," + " --kernel or the test guest");
         }
         Map<String, Object> vm = common(false);
         put(vm, "base", base);
@@ -264,8 +258,7 @@ final class RunCommand implements Callable<Integer> {
                 || !command.isEmpty()) {
             throw new CliException(
                     CliException.USAGE,
-                    word + " has its disks, kernel and command: leave --kernel, --initrd, --cmdline, --boot, --from,"
-                            + " --disk, --hypervisor, --save-base, the options of ISOs and a COMMAND out");
+                    "the bundle " + word + " already defines its disks, kernel and command: omit COMMAND, --kernel, --initrd," + " --cmdline, --boot, --from, --disk, --hypervisor, --save-base, --iso-boot and --iso-entry");
         }
         ofImage.requireNoneBut(true);
         Map<String, Object> vm = common(false);
@@ -293,7 +286,7 @@ final class RunCommand implements Callable<Integer> {
         return TypedWords.told(() -> Jobs.run(client, Vms.RUN, ApiClient.JSON.valueToTree(vm), name, state -> {}));
     }
 
-    /** Keeps the VM, which runs, as a base. */
+    /** Saves the running VM as a base. */
     private void saveBase(ApiClient client) {
         Images.Saved saved;
         try {
@@ -315,7 +308,7 @@ final class RunCommand implements Callable<Integer> {
                         saveBase, saved.memoryMib(), Units.bytes(saved.storedBytes())));
     }
 
-    /** What all VMs may have. */
+    /** Builds the request fields that apply to every kind of VM. */
     private Map<String, Object> common(boolean image) {
         Map<String, Object> vm = new LinkedHashMap<>();
         put(vm, "name", name);
@@ -348,12 +341,11 @@ final class RunCommand implements Callable<Integer> {
                     || boot != null) {
                 throw new CliException(
                         CliException.USAGE,
-                        "an IMAGE starts by itself: leave --kernel, --initrd, --boot, --base, --cd and"
-                                + " the options of ISOs out, or the word '" + word + "'");
+                        "an IMAGE defines how it boots: omit either '" + word + "' or --kernel, --initrd, --boot, --from, --cd, --iso-boot and --iso-entry");
             }
             if (saveBase != null && !ofImage.detached()) {
                 throw new CliException(
-                        CliException.USAGE, "--save-base is for a VM that runs on when this command is over: add -d");
+                        CliException.USAGE, "--save-base requires the VM to run in the background: add -d");
             }
             boolean terminal = ofImage.command().terminal();
             Map<String, Object> vm = common(true);

@@ -8,13 +8,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Text files as editors and shells save them: UTF-8, with or without a mark at the beginning, and UTF-16. */
+/** Reads a text file in UTF-8 or UTF-16, with or without a byte order mark. */
 final class SavedText {
     private static final char MARK = '\uFEFF';
 
     private SavedText() {}
 
-    /** The text of a file, of standard input for {@code -}. */
+    /** Reads a file, or standard input for {@code -}. */
     static String read(Path file) {
         try {
             return decode(
@@ -31,11 +31,11 @@ final class SavedText {
             String text = charset.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
             return !text.isEmpty() && text.charAt(0) == MARK ? text.substring(1) : text;
         } catch (CharacterCodingException e) {
-            throw new CliException(CliException.USAGE, file + " is no " + charset + " text: save it as UTF-8");
+            throw new CliException(CliException.USAGE, file + " is not valid " + charset + " text: save it as UTF-8");
         }
     }
 
-    /** That of its mark; without one a zero among the first two bytes tells, since no text has one. */
+    /** Detects the encoding from the byte order mark. Without one, a zero in the first two bytes indicates UTF-16. */
     private static Charset charset(byte[] bytes) {
         if (bytes.length < 2) {
             return StandardCharsets.UTF_8;

@@ -15,13 +15,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * A command in a guest, by the node's API, with streams of this process: what it writes is asked for by one thread while another one hands
- * on what is for it.
+ * Client for an exec or attach session in a guest. One thread polls the node for the command's output while others send
+ * its input.
  */
 final class SessionClient {
     private static final int PIECE_BYTES = 64 << 10;
 
-    /** Who is interrupted so often while the guest does not care wants to leave. */
+    /** After this many signals that the command ignores, the next one closes the session. */
     private static final int PATIENCE = 3;
 
     /** How long a command at a terminal may take to act on SIGTERM. An interactive shell ignores that signal. */
@@ -38,13 +38,13 @@ final class SessionClient {
     private int interrupts;
 
     /**
-     * How it ended.
+     * The outcome of a session.
      *
-     * @param error why there is no code of the command, or empty
+     * @param error why the command has no exit code of its own, or empty
      */
     record End(int code, String error) {}
 
-    /** What is asked again and again while the command has not begun; may throw a {@link CliException}. */
+    /** A check that runs repeatedly until the command starts. It may throw a {@link CliException}. */
     interface Watch {
         void look();
     }
@@ -55,9 +55,9 @@ final class SessionClient {
     }
 
     /**
-     * Begins.
+     * Opens the session.
      *
-     * @param order as the API takes it: command, env, workdir, user, columns, rows, stdin, expected
+     * @param order the request fields: command, env, workdir, user, columns, rows, stdin, expected
      */
     void begin(Map<String, Object> order) {
         Map<String, Object> request = new HashMap<>(order);
@@ -77,13 +77,13 @@ final class SessionClient {
         return started;
     }
 
-    /** Hands on what is read from there, on threads of its own. */
+    /** Forwards {@code in} to the command on background threads. */
     void readFrom(InputStream in, DetachKeys keys) {
         Pieces pieces = input(new Pieces(false), () -> keys != null && keys.found());
         daemon("input", () -> read(in, keys, pieces));
     }
 
-    /** Hands on what is written there, up to its end; to write fails once the command is over. */
+    /** Returns a stream to the command's input. Writes fail once the command has exited. */
     OutputStream input() {
         return input(new Pieces(true), () -> false);
     }
@@ -93,7 +93,7 @@ final class SessionClient {
         return pieces;
     }
 
-    /** Work of a thread here. */
+    /** A task for a background thread. */
     private interface Work {
         void run() throws IOException;
     }
@@ -105,7 +105,7 @@ final class SessionClient {
                         work.run();
                     } catch (IOException e) {
                         fail(new CliException(
-                                CliException.REFUSED, "cannot read what is for the command: " + e.getMessage()));
+                                CliException.REFUSED, "cannot read the input for the command: " + e.getMessage()));
                     } catch (CliException e) {
                         fail(e);
                     }
@@ -127,7 +127,7 @@ final class SessionClient {
         pieces.close();
     }
 
-    /** Sends at once what was written meanwhile. */
+    /** Sends the buffered input in batches. */
     private void sendAll(Pieces pieces, BooleanSupplier leaves) throws IOException {
         try {
             for (byte[] part = pieces.take(client.mostBytes());
@@ -164,12 +164,14 @@ final class SessionClient {
         }
     }
 
-    /** Its terminal has that size. */
+    /** Resizes the command's terminal. */
     void resize(int columns, int rows) {
         quietly(Input.ofSize(columns, rows));
     }
 
-    /** Sends it a signal; whoever insists, or interrupts before it began, leaves. */
+    /**
+     * Forwards a signal. Closes the session instead on SIGHUP, on repeated signals, or if the command has not started.
+     */
     void signal(int number) {
         interrupts++;
         if (!started || number == SignalTrap.HANG_UP || interrupts > PATIENCE) {
@@ -187,7 +189,7 @@ final class SessionClient {
         }
     }
 
-    /** Is done with it: a command of ours is killed, one that the VM is there for goes on. */
+    /** Closes the session. This kills an exec command, but a VM's main command keeps running. */
     void leave(int code) {
         left = code;
         quietly(Input.LEAVE);
@@ -201,7 +203,7 @@ final class SessionClient {
         }
     }
 
-    /** Writes what the command writes until it is over. */
+    /** Copies the command's output to the streams until the session ends. */
     End writeTo(OutputStream out, OutputStream errors, Watch watch) throws IOException {
         try {
             while (left < 0) {

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Commands for images that container tools also have as one word, and the word that they are of {@code image} here. */
+/** Expands Docker's one-word image commands, such as {@code pull} and {@code rmi}, to {@code image} subcommands. */
 final class ShortForms {
     private static final Map<String, String> ALL = Map.of(
             "images", "ls",
@@ -18,7 +18,7 @@ final class ShortForms {
 
     private ShortForms() {}
 
-    /** The same command line, spelled out. */
+    /** Returns the arguments with a leading short form expanded. */
     static String[] spelledOut(String... args) {
         if (args.length == 0 || !ALL.containsKey(args[0])) {
             return args;

@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.function.IntConsumer;
 import org.jline.utils.Signals;
 
-/** What the user does to this process goes to somebody else until this is closed. */
+/** Intercepts SIGHUP, SIGINT and SIGTERM until closed, and passes them to a handler instead of exiting. */
 final class SignalTrap implements AutoCloseable {
     static final int HANG_UP = 1;
     static final int INTERRUPT = 2;
@@ -16,7 +16,7 @@ final class SignalTrap implements AutoCloseable {
     private final Map<String, Object> before = new LinkedHashMap<>();
     private volatile IntConsumer handler = number -> {};
 
-    /** Drops signals until they are handed {@link #to} somebody. */
+    /** Signals are ignored until a handler is set with {@link #to}. */
     SignalTrap() {
         if (CliContext.current().ownsProcess()) {
             NUMBERS.forEach(
@@ -24,7 +24,7 @@ final class SignalTrap implements AutoCloseable {
         }
     }
 
-    /** From now on that one gets them, by their numbers, each on a thread of its own. */
+    /** Sets the handler. It receives each signal's number on a separate thread. */
     void to(IntConsumer other) {
         handler = other;
     }

@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "snapshot",
         mixinStandardHelpOptions = true,
-        description = "VMs as they were at one moment: memory, devices and disks.",
+        description = {"Create, restore and manage VM snapshots.", "A snapshot holds a VM's memory, device state and disks at one point in time."}, footer = {"stardust snapshot create web", "stardust snapshot ls"},
         subcommands = {
             SnapshotCommand.Create.class,
             SnapshotCommand.Ls.class,
@@ -38,36 +38,36 @@ final class SnapshotCommand {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = "Keeps a VM as it is now; it runs on. Of one at rest its disks are kept.")
+            description = {"Take a snapshot of a VM.", "A running VM keeps running. For a stopped VM, only the disks are saved."}, footer = "stardust snapshot create web --name before-upgrade")
     static final class Create extends AskCommand<Snapshot> {
-        @Parameters(paramLabel = "VM")
+        @Parameters(paramLabel = "VM", description = "Name of the VM.")
         private String vm;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "its name (default: the VM's with a number)")
+        @Option(names = "--name", paramLabel = "NAME", description = "Name the snapshot (default: the VM's name followed by a number).")
         private String name;
 
         @Option(
                 names = {"-m", "--message"},
                 paramLabel = "TEXT",
-                description = "what it is for")
+                description = "Attach a description to the snapshot.")
         private String message;
 
         @Option(
                 names = "--quiesce",
-                description = "have the guest write all to its disks first, and none of its programs write meanwhile")
+                description = "Flush the guest's file systems first, and block writes to them while the snapshot is taken.")
         private boolean quiesce;
 
         @Option(
                 names = "--type",
                 paramLabel = "TYPE",
                 description =
-                        "incremental (default): below the one before it; full: begins a new tree; disk, memory, device: that alone")
+                        "Choose the type: incremental is a child of the previous snapshot, full starts a new" + " snapshot tree, and disk, memory or device saves only that part (default: incremental).")
         private String type;
 
         @Option(
                 names = "--level",
                 paramLabel = "N",
-                description = "zstd level from 1 (fast) to 19 (small) (default: its host's)")
+                description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: the" + " --zstd-level of the VM's node).")
         private Integer level;
 
         @Spec
@@ -100,9 +100,9 @@ final class SnapshotCommand {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = "Lists the snapshots, each below the one that it came after.")
+            description = "List snapshots as a tree, each below its parent.", footer = "stardust snapshot ls web")
     static final class Ls extends AskCommand<Snapshot[]> {
-        @Parameters(paramLabel = "VM", arity = "0..1", description = "only those of this VM")
+        @Parameters(paramLabel = "VM", arity = "0..1", description = "List only the snapshots of this VM (default: all VMs).")
         private String vm;
 
         @Override
@@ -125,12 +125,12 @@ final class SnapshotCommand {
 
         private static String memory(Snapshot snapshot) {
             if (snapshot.memoryMib() == 0) {
-                return snapshot.part() == null ? "disks alone" : "devices alone";
+                return snapshot.part() == null ? "disks only" : "devices only";
             }
-            return snapshot.memoryMib() + (snapshot.part() == null ? " MiB" : " MiB alone");
+            return snapshot.memoryMib() + (snapshot.part() == null ? " MiB" : " MiB only");
         }
 
-        /** A line of descent that does not branch is one column. */
+        /** Adds the descendants of a snapshot. Rows are indented only where the tree branches. */
         private static void addBelow(
                 String parent, String indent, Map<String, List<Snapshot>> children, TextTable table) {
             List<Snapshot> here = children.getOrDefault(parent, List.of());
@@ -151,17 +151,17 @@ final class SnapshotCommand {
         }
     }
 
-    /** One of ISO 8601, for people. */
+    /** Formats an ISO 8601 timestamp for display. */
     static String time(String made) {
         return made.replaceFirst("T", " ").replaceFirst("[.Z].*", "");
     }
 
-    /** What ends the sentence about a VM that went back. */
+    /** Returns the message suffix that names the snapshot taken before a restore, if any. */
     static String kept(Restored done) {
-        return done.kept() == null ? "" : "; how it was before is kept as " + done.kept();
+        return done.kept() == null ? "" : "; its previous state is saved as " + done.kept();
     }
 
-    /** Those of a VM, or all if it is null, the oldest first. */
+    /** Returns the snapshots of a VM, or of all VMs if {@code vm} is null, oldest first. */
     static Snapshot[] of(ApiClient client, String vm) {
         return Arrays.stream(client.ask(Snapshots.LIST, null))
                 .filter(each -> vm == null || each.vm().equals(vm))
@@ -171,9 +171,9 @@ final class SnapshotCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Shows a snapshot and what its VM is made of.")
+            description = "Show a snapshot and its VM's configuration as JSON.", footer = "stardust snapshot inspect before-upgrade")
     static final class Inspect extends AskCommand<Inspected> {
-        @Parameters(paramLabel = "SNAPSHOT")
+        @Parameters(paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
 
         @Override
@@ -190,15 +190,15 @@ final class SnapshotCommand {
     @Command(
             name = "restore",
             mixinStandardHelpOptions = true,
-            description = "Takes a VM back to a snapshot of it. How it is now is kept as another snapshot first.")
+            description = {"Restore a VM to one of its snapshots.", "A snapshot of the current state is taken first, unless --forget is given."}, footer = "stardust snapshot restore web before-upgrade")
     static final class Restore extends AskCommand<Restored> {
-        @Parameters(index = "0", paramLabel = "VM")
+        @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
         private String vm;
 
-        @Parameters(index = "1", paramLabel = "SNAPSHOT")
+        @Parameters(index = "1", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
 
-        @Option(names = "--forget", description = "do not keep how it is now")
+        @Option(names = "--forget", description = "Do not take a snapshot of the current state first.")
         private boolean forget;
 
         @Override
@@ -209,7 +209,7 @@ final class SnapshotCommand {
         @Override
         void show(PrintWriter out, Restored done) {
             String now = done.booted() == null
-                    ? " is as it was at " + done.snapshot()
+                    ? " was restored to " + done.snapshot()
                     : " boots from its disks, not from " + done.snapshot() + ": " + done.booted();
             out.println(done.vm() + now + kept(done));
             if (done.earlierVm() != null) {
@@ -221,7 +221,7 @@ final class SnapshotCommand {
 
     /** Changes each of the named snapshots and prints the names. */
     private abstract static class ForEach extends AskCommand<Named[]> {
-        @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
+        @Parameters(paramLabel = "SNAPSHOT", arity = "1..*", description = "Names of the snapshots.")
         private List<String> snapshots;
 
         abstract Named change(ApiClient client, String snapshot);
@@ -244,7 +244,7 @@ final class SnapshotCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = "Removes snapshots; others, and VMs that came of them, stay whole.")
+            description = {"Remove snapshots.", "Other snapshots, and VMs that were started from the removed ones, are not affected."}, footer = "stardust snapshot rm before-upgrade")
     static final class Remove extends ForEach {
         @Option(
                 names = {"-f", "--force"},
@@ -260,7 +260,7 @@ final class SnapshotCommand {
     @Command(
             name = "protect",
             mixinStandardHelpOptions = true,
-            description = "Protect snapshots from 'rm', 'prune' and schedules.")
+            description = {"Protect snapshots from removal.", "'snapshot rm', 'snapshot prune' and snapshot schedules do not remove a protected snapshot."}, footer = "stardust snapshot protect before-upgrade")
     static final class Protect extends ForEach {
         @Override
         Named change(ApiClient client, String snapshot) {
@@ -268,7 +268,7 @@ final class SnapshotCommand {
         }
     }
 
-    @Command(name = "unprotect", mixinStandardHelpOptions = true, description = "Allow snapshots to be removed again.")
+    @Command(name = "unprotect", mixinStandardHelpOptions = true, description = "Allow protected snapshots to be removed again.", footer = "stardust snapshot unprotect before-upgrade")
     static final class Unprotect extends ForEach {
         @Override
         Named change(ApiClient client, String snapshot) {

@@ -11,16 +11,16 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "diff",
         mixinStandardHelpOptions = true,
-        description = "Shows which files were added (A), changed (C) and deleted (D) since a snapshot.")
+        description = {"List the files that changed since a snapshot.", "Files are marked as added (A), changed (C) or deleted (D)."}, footer = "stardust snapshot diff before-upgrade")
 final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
-    @Parameters(index = "0", paramLabel = "SNAPSHOT")
+    @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
     private String snapshot;
 
     @Parameters(
             index = "1",
             arity = "0..1",
             paramLabel = "LATER",
-            description = "another snapshot (default: its VM as it is now)")
+            description = "Later snapshot to compare with (default: the current state of the VM).")
     private String later;
 
     @Override

@@ -10,19 +10,21 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Snapshots that are taken from one cluster to another. */
+/**
+ * The {@code snapshot export} and {@code snapshot import} commands, which move snapshots between clusters as bundles.
+ */
 final class SnapshotFileCommands {
     private SnapshotFileCommands() {}
 
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Puts a snapshot into a file, as 'stardust pack' does.")
+            description = "Save a snapshot as a bundle, like 'stardust pack'.", footer = "stardust snapshot export before-upgrade web.smolmachine")
     static final class Export extends Packing {
-        @Parameters(index = "0", paramLabel = "SNAPSHOT")
+        @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
 
-        @Parameters(index = "1", paramLabel = "FILE")
+        @Parameters(index = "1", paramLabel = "FILE", description = "Bundle file to write.")
         private Path file;
 
         @Override
@@ -34,21 +36,21 @@ final class SnapshotFileCommands {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description = "Keeps the VM that is in a file as a snapshot, to start others from.")
+            description = {"Import a bundle as a snapshot.", "Start VMs from the snapshot with 'stardust run --from' or 'stardust clone'."}, footer = "stardust snapshot import --name golden web.smolmachine")
     static final class Import extends AskCommand<Named> {
         @Mixin
         private BundleRun bundle;
 
-        @Parameters(paramLabel = "FILE", description = "its path, or its address on a web server")
+        @Parameters(paramLabel = "FILE", description = "Path or URL of the bundle.")
         private String file;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "its name (default: the VM's)")
+        @Option(names = "--name", paramLabel = "NAME", description = "Name the snapshot (default: the name of the VM in the bundle).")
         private String name;
 
         @Option(
                 names = "--secret",
                 paramLabel = "NAME=FILE",
-                description = "a file of the VM's host that its command finds as /run/secrets/NAME (repeatable)")
+                description = "Make a file on the VM's host available to its command as /run/secrets/NAME. Repeatable.")
         private Map<String, String> secrets = Map.of();
 
         @Override

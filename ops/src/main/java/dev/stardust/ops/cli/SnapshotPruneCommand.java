@@ -20,12 +20,10 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "prune",
         mixinStandardHelpOptions = true,
-        description = {
-            "Remove the older snapshots of a VM.",
-            "Protected snapshots, the snapshot for failover and the snapshots of earlier VMs of that name stay."
-        })
+        description = {"Remove the older snapshots of a VM.", "Protected snapshots, the snapshot for failover and the snapshots of earlier VMs with the"
++ " same name are kept."}, footer = "stardust snapshot prune web --keep-last 5")
 final class SnapshotPruneCommand extends AskCommand<Named[]> {
-    @Parameters(paramLabel = "VM")
+    @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
     @Option(
@@ -54,7 +52,7 @@ final class SnapshotPruneCommand extends AskCommand<Named[]> {
      */
     record Selection(List<String> removed, Map<String, String> skipped) {}
 
-    /** Snapshots stand in for each other only within such a group. */
+    /** A group of snapshots of the same kind. {@code --keep-last} applies to each group separately. */
     private record Group(String vmId, String part, boolean automatic) {
         static Group of(Snapshot snapshot) {
             return new Group(snapshot.vmId(), snapshot.part(), snapshot.notes().contains(Snapshots.AUTOMATIC));

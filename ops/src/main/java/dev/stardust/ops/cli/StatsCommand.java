@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "stats",
         mixinStandardHelpOptions = true,
-        description = "Shows again and again what running VMs use, as the agents in their guests measure it.")
+        description = {"Show live CPU, memory, network and disk usage of VMs.", "The figures come from the guest agent and are refreshed every second."}, footer = {"stardust stats", "stardust stats --no-stream web"})
 final class StatsCommand implements Callable<Integer> {
     private static final long ROUND_MS = 1_000;
     private static final String CLEAR = "\033[H\033[J";
@@ -28,21 +28,21 @@ final class StatsCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Option(names = "--no-stream", description = "only once")
+    @Option(names = "--no-stream", description = "Print one sample and exit.")
     private boolean once;
 
     @Option(
             names = {"-a", "--all"},
-            description = "also those that do not run, which use nothing")
+            description = "Also list VMs that are not running.")
     private boolean all;
 
-    @Parameters(paramLabel = "VM", arity = "0..*", description = "only these")
+    @Parameters(paramLabel = "VM", arity = "0..*", description = "VMs to show (default: all running VMs).")
     private List<String> vms = List.of();
 
     @Spec
     private CommandSpec spec;
 
-    /** What a guest has used since it started. */
+    /** A guest's cumulative CPU time and uptime. */
     private record Use(long busyMs, long uptimeMs) {}
 
     @Override
@@ -75,7 +75,7 @@ final class StatsCommand implements Callable<Integer> {
         return table;
     }
 
-    /** None of one that has ended meanwhile. */
+    /** Returns no devices for a VM that has just stopped. */
     private static Device[] devices(ApiClient client, String vm) {
         try {
             return client.ask(Vms.DEVICES, null, vm);

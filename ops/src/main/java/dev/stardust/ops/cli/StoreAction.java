@@ -9,7 +9,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** A command that does one thing with a store in a folder. */
+/** Base class for commands that open a local chunk store and act on it. */
 abstract class StoreAction implements Callable<Integer> {
     @Mixin
     private StoreOption store;
@@ -26,12 +26,11 @@ abstract class StoreAction implements Callable<Integer> {
         exitCode = NameLoop.print(spec, names, action);
     }
 
-    /** Does it where no store is named, if it can be done so. */
+    /** Runs the command against the cluster when no store is given. Returns false if the command requires a store. */
     boolean didWithoutStore() throws IOException {
         return false;
     }
 
-    /** Where answers go. */
     final PrintWriter out() {
         return spec.commandLine().getOut();
     }

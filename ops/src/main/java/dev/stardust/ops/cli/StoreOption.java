@@ -7,21 +7,19 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
-/** A store in a folder, used without any node. */
+/** Options that select a local chunk store: a directory that the CLI opens directly, without a node. */
 final class StoreOption {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "work on the store in this folder, made when it is not there, without any node"
-                    + " (default: $STARDUST_STORE)")
+            description = "Use the local chunk store in this directory, creating it if needed. No node is needed" + " (default: $STARDUST_STORE).")
     private Path folder;
 
     @Option(
             names = "--zstd-level",
             paramLabel = "N",
             description =
-                    "with --store: how much to compress what is stored from now on, from 1 (fast) to 19 (small); the"
-                            + " default is " + ChunkCodec.DEFAULT_LEVEL + " (or $STARDUST_ZSTD_LEVEL)")
+                    "With --store, set the zstd compression level for new data, from 1 (fastest) to 19" + " (smallest) (default: $STARDUST_ZSTD_LEVEL, else " + ChunkCodec.DEFAULT_LEVEL + ").")
     private Integer zstdLevel;
 
     boolean isGiven() {
@@ -46,11 +44,11 @@ final class StoreOption {
         }
     }
 
-    /** Opens it. The caller closes it. */
+    /** Opens the store, creating it if needed. The caller closes it. */
     LocalStore open() throws IOException {
         if (!isGiven()) {
             throw new CliException(
-                    CliException.USAGE, "this works on a store of this host: name its folder by --store");
+                    CliException.USAGE, "this command works only on a local chunk store: specify its directory with --store");
         }
         try {
             return LocalStore.open(folder(), zstdLevel());
@@ -59,10 +57,10 @@ final class StoreOption {
         }
     }
 
-    /** Opens a store that must be there. The caller closes it. */
+    /** Opens a store that must already exist. The caller closes it. */
     static LocalStore openExisting(Path folder) throws IOException {
         if (!Files.isDirectory(folder.resolve("chunks"))) {
-            throw new CliException(CliException.NOT_FOUND, "there is no store in " + folder + ": check the path");
+            throw new CliException(CliException.NOT_FOUND, "there is no chunk store in " + folder + ": check the path");
         }
         return LocalStore.open(folder);
     }

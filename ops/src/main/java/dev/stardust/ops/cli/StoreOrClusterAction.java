@@ -3,7 +3,7 @@ package dev.stardust.ops.cli;
 import java.io.IOException;
 import picocli.CommandLine.Mixin;
 
-/** A command that does one thing with one volume: of a store if one is named, else of the cluster. */
+/** Base class for commands that act on one volume: in a local chunk store if one is given, else in the cluster. */
 abstract class StoreOrClusterAction extends VolumeAction {
     @Mixin
     private NodeOptions node;
@@ -16,11 +16,11 @@ abstract class StoreOrClusterAction extends VolumeAction {
         return true;
     }
 
-    /** Refuses what was typed for a store and means nothing there. */
+    /** Rejects a cluster-only option that was combined with {@code --store}. */
     static void requireCluster(boolean typed, String options) {
         if (typed) {
             throw new CliException(
-                    CliException.USAGE, options + ": for volumes of the cluster only, leave --store out");
+                    CliException.USAGE, options + " applies only to cluster volumes: omit --store");
         }
     }
 }

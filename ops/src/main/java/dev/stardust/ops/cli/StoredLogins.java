@@ -15,7 +15,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** The user's logins for registries, as podman, skopeo and docker store them (containers-auth.json(5)). */
+/**
+ * Reads the user's image registry credentials from the files and helpers of Podman, Skopeo and Docker
+ * (containers-auth.json(5)).
+ */
 final class StoredLogins {
     private static final String DOCKER = "docker.io";
     private static final String DOCKER_SERVER = "https://index.docker.io/v1/";
@@ -29,7 +32,7 @@ final class StoredLogins {
     }
 
     /**
-     * Those for some repositories, and no others.
+     * Returns the credentials for these repositories only.
      *
      * @param repositories {@code HOST[:PORT]/NAME}
      */
@@ -47,7 +50,7 @@ final class StoredLogins {
         return logins;
     }
 
-    /** In the order in which podman reads them. */
+    /** Returns the credential files in the order in which Podman reads them. */
     private List<Path> files() {
         Map<String, String> environment = context.environment();
         Path home = Path.of(environment.getOrDefault("HOME", System.getProperty("user.home")));
@@ -86,8 +89,7 @@ final class StoredLogins {
         } catch (IOException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "cannot read the logins in " + file + ": mend or remove it ("
-                            + e.getClass().getSimpleName() + ")");
+                    "cannot read the registry credentials in " + file + ": fix or remove the file (" + e.getClass().getSimpleName() + ")");
         }
         String host = repository.substring(0, repository.indexOf('/'));
         // Docker knows its own registry by an old URL, Podman by its host name.
@@ -101,7 +103,7 @@ final class StoredLogins {
         }
         Map<String, JsonNode> entries = new LinkedHashMap<>();
         all.path("auths").properties().forEach(entry -> entries.put(normal(entry.getKey()), entry.getValue()));
-        // The longest name wins: a part of a registry may have a login of its own.
+        // The longest match wins, because a namespace in a registry may have its own credentials.
         for (String name = repository; ; name = name.substring(0, name.lastIndexOf('/'))) {
             if (entries.containsKey(name)) {
                 return login(file, entries.get(name));
@@ -124,7 +126,7 @@ final class StoredLogins {
                 .orElse(config.path("credsStore").asText());
     }
 
-    /** Docker stores addresses, of its own registry an old one. */
+    /** Normalizes a key to HOST[/PATH]. Docker stores URLs, and a legacy URL for Docker Hub. */
     private static String normal(String key) {
         String name = key.replaceFirst("^https?://", "").replaceFirst("/(v[12]/?)?$", "");
         return name.replaceFirst("^(index|registry-1)\\.docker\\.io", DOCKER);
@@ -143,15 +145,15 @@ final class StoredLogins {
                 return new Login(both[0], both.length == 2 ? both[1].replaceAll("\0+$", "") : null, token);
             }
         } catch (IllegalArgumentException e) {
-            // Told below, without what is in it.
+            // Reported below, without revealing the value.
         }
-        throw new CliException(CliException.REFUSED, "a login in " + file + " is damaged: log in again");
+        throw new CliException(CliException.REFUSED, "a registry credential in " + file + " is damaged: log in again");
     }
 
-    /** By docker's protocol: the registry's name in, JSON out. Null if it has none. */
+    /** Queries a Docker credential helper. Returns null if it has no credentials for the registry. */
     private Login ofHelper(String name, String host) {
         if (!name.matches("[A-Za-z0-9_.-]+")) {
-            throw new CliException(CliException.REFUSED, "'" + name + "' is no name of a helper that has logins");
+            throw new CliException(CliException.REFUSED, "'" + name + "' is not a valid name for a credential helper: check credsStore and credHelpers in your" + " Docker or Podman configuration");
         }
         String program = "docker-credential-" + name;
         try {
@@ -160,11 +162,11 @@ final class StoredLogins {
             try (OutputStream in = helper.getOutputStream()) {
                 in.write(host.getBytes(StandardCharsets.UTF_8));
             }
-            // What it writes fits into a pipe.
+            // The output fits into the pipe buffer, so waiting first cannot deadlock.
             if (!helper.waitFor(HELPER_S, TimeUnit.SECONDS)) {
                 helper.destroyForcibly();
                 throw new CliException(
-                        CliException.TIMEOUT, program + " has not told the logins in " + HELPER_S + " s");
+                        CliException.TIMEOUT, "the credential helper " + program + " did not respond within " + HELPER_S + " s");
             }
             if (helper.exitValue() != 0) {
                 return null;
@@ -175,7 +177,7 @@ final class StoredLogins {
             return user.equals(TOKEN_USER) ? new Login(user, null, secret) : new Login(user, secret, null);
         } catch (IOException e) {
             throw new CliException(
-                    CliException.REFUSED, "the logins are with " + program + ", which cannot be asked: install it");
+                    CliException.REFUSED, "cannot get registry credentials from the helper " + program + ": check that it is installed");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(CliException.INTERNAL, "interrupted");

@@ -12,15 +12,18 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 
-/** A line with names of fields in braces, as container tools take it: {@code {{.Names}} is {{.State}}}. */
+/**
+ * Renders a Docker-style {@code --format} template such as {@code {{.Names}} is {{.State}}}. Only field references are
+ * supported.
+ */
 final class Template {
     private static final Pattern FIELD = Pattern.compile("\\{\\{\\s*(json\\s+)?((?:\\.\\w*)+)\\s*}}");
     private static final String TABLE = "table ";
 
-    /** What Go prints for a field that is not there. */
+    /** The text that Go templates print for a missing field. */
     private static final String MISSING = "<no value>";
 
-    /** What container tools call otherwise than our answers. */
+    /** Maps Docker's field names to Stardust's. */
     private static final Map<String, String> OTHER_NAMES = Map.ofEntries(
             Map.entry("names", "name"),
             Map.entry("id", "name"),
@@ -40,11 +43,11 @@ final class Template {
         this.text = text.replace("\\t", "\t").replace("\\n", "\n");
         if (FIELD.matcher(text).replaceAll("").contains("{{")) {
             throw new CliException(
-                    CliException.USAGE, "--format takes fields, as in '{{.name}} {{.state}}', not '" + text + "'");
+                    CliException.USAGE, "--format supports only field references, as in '{{.name}} {{.state}}', not '" + text + "'");
         }
     }
 
-    /** Prints a line for each of a list, or the one for what is no list. */
+    /** Prints one line per element of an array, or one line for any other value. */
     void print(PrintWriter out, JsonNode answer) {
         List<JsonNode> all = answer.isArray()
                 ? StreamSupport.stream(answer.spliterator(), false).toList()
@@ -86,7 +89,7 @@ final class Template {
         return at;
     }
 
-    /** As Go writes lists and maps. */
+    /** Formats lists and maps as Go does. */
     private static String text(JsonNode value) {
         if (value.isMissingNode()) {
             return MISSING;

@@ -7,11 +7,13 @@ import java.util.List;
 import org.jline.terminal.spi.SystemStream;
 import org.jline.terminal.spi.TerminalProvider;
 
-/** Whether somebody looks on. */
+/** Detects whether the CLI's standard streams are connected to a terminal. */
 final class Terminal {
     private Terminal() {}
 
-    /** True when stderr, where progress goes, is a terminal: {@code System.console} says so no more from JDK 22 on. */
+    /**
+     * Whether standard error, where progress goes, is a terminal. {@code System.console} cannot show this since JDK 22.
+     */
     static boolean interactive() {
         return isTerminal(2);
     }

@@ -4,7 +4,7 @@ import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Rows in columns as wide as their widest cell. */
+/** Prints rows as a table whose columns are as wide as their widest cell. */
 final class TextTable {
     private static final String GAP = "   ";
     private final List<String[]> rows = new ArrayList<>();

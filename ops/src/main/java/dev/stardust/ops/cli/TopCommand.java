@@ -13,15 +13,15 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "top",
         mixinStandardHelpOptions = true,
-        description = "Shows the processes in a VM's guest, by the ps that it has.")
+        description = {"List the processes in a VM.", "Runs the guest's own ps program."}, footer = {"stardust top web", "stardust top web -- -ef"})
 final class TopCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Parameters(index = "0", paramLabel = "VM")
+    @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Parameters(index = "1..*", arity = "0..*", paramLabel = "OPTION", description = "options of ps, behind a --")
+    @Parameters(index = "1..*", arity = "0..*", paramLabel = "OPTION", description = "Options to pass to ps, after '--'.")
     private List<String> options = List.of();
 
     @Spec

@@ -6,7 +6,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Puts what the node says of a VM's fields into the words that were typed for {@code run}. */
+/**
+ * Rewrites the node's validation errors for {@code run}, replacing API field names with the options that the user
+ * typed.
+ */
 final class TypedWords {
     private static final Pattern FIELD = Pattern.compile("([A-Za-z]+)(?:\\[[0-9]+]|\\.[A-Za-z]+)*: (.*)");
 
@@ -43,7 +46,7 @@ final class TypedWords {
 
     private TypedWords() {}
 
-    /** Does that; what is wrong with a field is told by its option. */
+    /** Runs the request and rewrites a usage error that it throws. */
     static <T> T told(Supplier<T> request) {
         try {
             return request.get();

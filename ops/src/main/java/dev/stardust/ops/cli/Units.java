@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Figures for people. */
+/** Formats sizes and durations for display, and parses duration options. */
 public final class Units {
     private Units() {}
 
@@ -39,11 +39,11 @@ public final class Units {
         return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
     }
 
-    /** A time that was typed behind that option. */
+    /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */
     static int seconds(String option, String text) {
         Matcher time = Pattern.compile("([0-9]{1,5})([smh])").matcher(text);
         if (!time.matches()) {
-            throw new CliException(CliException.USAGE, option + " is a time like 90s, 10m or 1h, not '" + text + "'");
+            throw new CliException(CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'");
         }
         return Integer.parseInt(time.group(1)) * Map.of("m", 60, "h", 3600).getOrDefault(time.group(2), 1);
     }

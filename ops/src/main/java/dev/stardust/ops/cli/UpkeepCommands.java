@@ -11,16 +11,19 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Commands about what the cluster does by itself. */
+/**
+ * The commands for cluster maintenance: {@code explain}, {@code rebalance}, {@code prune}, {@code cluster set} and
+ * {@code node label}.
+ */
 final class UpkeepCommands {
     private UpkeepCommands() {}
 
     @Command(
             name = "explain",
             mixinStandardHelpOptions = true,
-            description = "Tells why a VM is where it is, or why it waits.")
+            description = "Explain why a VM is on its host, or why it is waiting.", footer = "stardust explain web")
     static final class Explain extends AskCommand<Upkeep.Explanation> {
-        @Parameters(paramLabel = "VM")
+        @Parameters(paramLabel = "VM", description = "Name of the VM.")
         private String vm;
 
         @Override
@@ -43,14 +46,14 @@ final class UpkeepCommands {
     @Command(
             name = "rebalance",
             mixinStandardHelpOptions = true,
-            description = "Moves VMs now from full hosts to empty ones, and to where their rules want them.")
+            description = {"Migrate VMs to even out the load on the hosts.", "Also moves VMs to hosts that satisfy their placement rules."}, footer = "stardust rebalance --dry-run")
     static final class Rebalance extends AskCommand<Upkeep.Balance> {
-        @Option(names = "--dry-run", description = "only show the moves, with their reasons")
+        @Option(names = "--dry-run", description = "Show the planned migrations and their reasons, and move nothing.")
         private boolean dryRun;
 
         @Option(
                 names = {"-f", "--force"},
-                description = "also VMs behind NAT that have ports or connections, which a move breaks")
+                description = "Also move VMs behind NAT that have published ports or open connections, which a migration" + " breaks.")
         private boolean force;
 
         @Override
@@ -79,7 +82,7 @@ final class UpkeepCommands {
                     .forEach(move ->
                             table.row(move.name(), move.from(), move.to(), Units.bytes(move.bytes()), move.why()));
             if (balance.moves().isEmpty()) {
-                out.println(balance.staying().isEmpty() ? "the cluster is in balance" : "nothing moves");
+                out.println(balance.staying().isEmpty() ? "the cluster is balanced" : "no VM can be moved");
             } else {
                 table.print(out);
             }
@@ -91,11 +94,11 @@ final class UpkeepCommands {
             name = "prune",
             mixinStandardHelpOptions = true,
             description =
-                    "Gives back now, on all hosts, the space of what was removed. Waits for imports and snapshots that are under way.")
+                    {"Free the disk space of removed data on all hosts.", "Runs garbage collection now. It first waits for imports and snapshots in progress."}, footer = "stardust prune")
     static final class Prune extends AskCommand<Upkeep.Freed> {
         @Option(
                 names = "--boots",
-                description = "also that of saved boots, which keep removed images; first starts take longer again")
+                description = "Also delete cached boots, which can keep the data of removed images. The next start of" + " each image is slower.")
         private boolean boots;
 
         @Override
@@ -114,23 +117,23 @@ final class UpkeepCommands {
     @Command(
             name = "set",
             mixinStandardHelpOptions = true,
-            description = "Shows the settings of the cluster, or sets one.")
+            description = "Show the cluster settings, or change one.", footer = {"stardust cluster set", "stardust cluster set rebalance off"})
     static final class Settings extends AskCommand<Upkeep.Setting[]> {
         @Parameters(
                 index = "0",
                 paramLabel = "NAME",
                 arity = "0..1",
                 description =
-                        "rebalance, collect (on or off); rebalance-after, collect-after, voter-after (seconds); cpu-baseline")
+                        "Setting to change: rebalance or collect (on or off); rebalance-after, collect-after or" + " voter-after (in seconds); or cpu-baseline (default: show all settings).")
         private String name;
 
-        @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1")
+        @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")
         private String value;
 
         @Override
         Upkeep.Setting[] ask(ApiClient client) {
             if (name != null && value == null) {
-                throw new CliException(CliException.USAGE, name + " needs a value; without a name all are shown");
+                throw new CliException(CliException.USAGE, "the setting " + name + " needs a VALUE; run 'stardust cluster set' to show all settings");
             }
             return name == null
                     ? client.ask(Upkeep.SETTINGS, null)
@@ -152,12 +155,12 @@ final class UpkeepCommands {
     @Command(
             name = "label",
             mixinStandardHelpOptions = true,
-            description = "Shows the labels of a host, or changes them.")
+            description = "Show or change the labels of a host.", footer = "stardust node label node-2 disk=ssd")
     static final class Label extends AskCommand<Upkeep.Labels> {
-        @Parameters(index = "0", paramLabel = "HOST")
+        @Parameters(index = "0", paramLabel = "HOST", description = "Name of the host.")
         private String host;
 
-        @Parameters(index = "1..*", paramLabel = "NAME=TEXT", arity = "0..*", description = "NAME= takes one away")
+        @Parameters(index = "1..*", paramLabel = "NAME=TEXT", arity = "0..*", description = "Labels to set. NAME= with no text removes a label.")
         private Map<String, String> labels = new TreeMap<>();
 
         @Override

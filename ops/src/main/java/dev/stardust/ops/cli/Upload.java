@@ -17,8 +17,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * A file of this machine where a node can import it: the node reads it itself if it finds the very same one by its path, else it is sent. What
- * broke off goes on where it was, within a command and when that is typed again; what has no name here is sent anew.
+ * Makes a local file available to a node. If the node sees the same file at the same path, it reads it in place;
+ * otherwise the file is uploaded. An interrupted upload of a regular file is resumed, also by a later command. Streams
+ * and directories are sent again.
  */
 final class Upload {
     private static final int PART_BYTES = 1 << 20;
@@ -30,7 +31,7 @@ final class Upload {
     private final String file;
     private final String label;
 
-    /** For what is read once, and cannot be sent again: nothing of it is kept if it is not imported. */
+    /** True for input that cannot be resumed. Its upload is deleted if the import fails. */
     private final boolean passing;
 
     private String id;
@@ -44,17 +45,17 @@ final class Upload {
     }
 
     /**
-     * Has something done by a node that reads a file.
+     * Makes the file available to the node and calls {@code use}.
      *
-     * @param file a file or a folder; what can be read only once, as a pipe, is sent
-     * @param image the name that is to be given to an image of it, or null
-     * @param use takes its path on the node's host
+     * @param file a file, directory or pipe; a pipe is always uploaded
+     * @param image the name of the image to be created from it, or null
+     * @param use receives the file's path on the node's host
      */
     static <A> A to(ApiClient client, Path file, String image, Function<String, A> use) {
         return to(client, file, image, "./", use);
     }
 
-    /** As the other; a folder's files have {@code before} before their names when they are sent. */
+    /** Like the method above, but prefixes the paths of an uploaded directory with {@code before}. */
     static <A> A to(ApiClient client, Path file, String image, String before, Function<String, A> use) {
         boolean regular = Files.isRegularFile(file);
         Upload upload = new Upload(
@@ -85,7 +86,10 @@ final class Upload {
         }
     }
 
-    /** The path by which the node finds that very file, if it does. Else {@link #to} sends it, or tells what is wrong. */
+    /**
+     * Returns the path at which the node can read this same file. If empty, {@link #to} uploads it or reports the
+     * error.
+     */
     static Optional<String> inPlace(ApiClient client, Path file) {
         try {
             Path real = file.toRealPath();
@@ -93,7 +97,7 @@ final class Upload {
             State found =
                     client.ask(Uploads.BEGIN, new Uploads.File(name, real.toString(), FileMark.of(real), null, 0));
             if (found.upload() != null && found.offset() == 0) {
-                client.ask(Uploads.REMOVE, null, found.upload()); // Nothing may ever be sent.
+                client.ask(Uploads.REMOVE, null, found.upload()); // An upload may never follow.
             }
             return found.upload() == null ? Optional.of(found.path()) : Optional.empty();
         } catch (IOException | CliException e) {
@@ -101,14 +105,14 @@ final class Upload {
         }
     }
 
-    /** The same for what comes from there. */
+    /** Uploads a stream and calls {@code use}. */
     static <A> A to(ApiClient client, InputStream in, String image, Function<String, A> use) {
         Upload upload = new Upload(client, "-", image == null ? "stdin" : image, true);
         try {
             return upload.used(in, image, use);
         } catch (IOException e) {
             upload.giveUp();
-            throw new CliException(CliException.REFUSED, "cannot read what comes from stdin: " + e.getMessage());
+            throw new CliException(CliException.REFUSED, "cannot read standard input: " + e.getMessage());
         }
     }
 
@@ -118,7 +122,7 @@ final class Upload {
         return used(use);
     }
 
-    /** People know the file that they typed. */
+    /** Calls {@code use}. In errors, replaces the upload's path with the path that the user typed. */
     private <A> A used(Function<String, A> use) {
         try {
             return use.apply(there);
@@ -160,7 +164,7 @@ final class Upload {
 
     private void send(Path real, String mark, long begin) throws IOException {
         if (begin > 0) {
-            CliContext.current().err().println(label + ": the upload goes on at " + Units.bytes(begin));
+            CliContext.current().err().println(label + ": resuming the upload at " + Units.bytes(begin));
         }
         try (FileChannel in = FileChannel.open(real);
                 NativeFile holes = NativeFile.openRead(real);
@@ -170,7 +174,7 @@ final class Upload {
             while (at < size) {
                 ByteBuffer part = ByteBuffer.allocate((int) Math.min(PART_BYTES, holes.nextHole(at) - at));
                 while (part.hasRemaining() && in.read(part, at + part.position()) > 0) {
-                    // Until the part is whole.
+                    // Read until the buffer is full.
                 }
                 put(at, part.array(), part.position());
                 at += part.capacity();
@@ -181,13 +185,13 @@ final class Upload {
                 client.ask(Uploads.REMOVE, null, id);
                 throw new CliException(
                         CliException.CONFLICT,
-                        file + " changed while it was sent: stop what writes to it and try again");
+                        file + " changed during the upload: stop the program that writes to it and try again");
             }
             end(size);
         }
     }
 
-    /** As a tar, with owners, modes and attributes as they are. */
+    /** Uploads a directory as a tar archive, preserving owners, modes and extended attributes. */
     private void sendFolder(Path folder, String before) throws IOException {
         try (LocalTar tar = new LocalTar(
                 "-c",
@@ -202,7 +206,7 @@ final class Upload {
             tar.stdin().close();
             long size = send(tar.stdout());
             if (tar.waitFor() != 0) {
-                throw new IOException("tar could not read all of it");
+                throw new IOException("tar could not read all files");
             }
             end(size);
         } catch (InterruptedException e) {
@@ -224,7 +228,7 @@ final class Upload {
         }
     }
 
-    /** Zeros are left out: the node's file has holes there. */
+    /** Skips parts that are all zeros; they become holes in the node's file. */
     private void put(long at, byte[] part, int length) {
         if (!Arrays.equals(part, 0, length, ZEROS, 0, length)) {
             byte[] bytes = length == part.length ? part : Arrays.copyOf(part, length);
@@ -236,7 +240,7 @@ final class Upload {
         patiently(() -> client.askWith("size=" + size, Uploads.END, null, id));
     }
 
-    /** While nobody answers it is tried again: a node may be started anew, a connection be gone for a while. */
+    /** Retries a step after connection failures, so that an upload survives a node restart or a short outage. */
     private void patiently(Runnable step) {
         long since = System.nanoTime();
         while (true) {
@@ -247,7 +251,7 @@ final class Upload {
                 if (!e.isOfConnection() || System.nanoTime() - since > TimeUnit.SECONDS.toNanos(PATIENCE_S)) {
                     throw e.isOfConnection() && !passing
                             ? new CliException(
-                                    e.exitCode(), e.getMessage() + "; the same command goes on where this one was")
+                                    e.exitCode(), e.getMessage() + "; run the same command again to resume the upload")
                             : e;
                 }
                 pause();
@@ -260,7 +264,7 @@ final class Upload {
             Thread.sleep(PAUSE_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new CliException(CliException.INTERNAL, "interrupted; the same command goes on where this one was");
+            throw new CliException(CliException.INTERNAL, "interrupted; run the same command again to resume the upload");
         }
     }
 }

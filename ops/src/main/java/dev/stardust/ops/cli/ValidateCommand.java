@@ -12,12 +12,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "validate",
         mixinStandardHelpOptions = true,
-        description = "Checks a deployment file against the cluster without changing anything.")
+        description = {"Check a deployment file without changing anything.", "The file is checked against the cluster, for example that its images exist."}, footer = "stardust validate shop.yaml")
 final class ValidateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Parameters(paramLabel = "FILE", description = "the file; - for standard input")
+    @Parameters(paramLabel = "FILE", description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Spec

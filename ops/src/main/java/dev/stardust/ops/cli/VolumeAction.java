@@ -2,8 +2,8 @@ package dev.stardust.ops.cli;
 
 import picocli.CommandLine.Parameters;
 
-/** A command that does one thing with one volume of a store. */
+/** Base class for commands that act on one volume in a local chunk store. */
 abstract class VolumeAction extends StoreAction {
-    @Parameters(index = "0", paramLabel = "NAME", description = "the volume")
+    @Parameters(index = "0", paramLabel = "NAME", description = "Name of the volume.")
     String name;
 }

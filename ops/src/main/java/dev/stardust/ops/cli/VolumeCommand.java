@@ -17,11 +17,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "volume",
         mixinStandardHelpOptions = true,
-        description = {
-            "Disks that are written to.",
-            "Without --store those of the cluster, which 'run -v' mounts in VMs; with it those of a store: over images,"
-                    + " over each other, or over nothing."
-        },
+        description = {"Manage volumes: persistent disks that outlive VMs.", "By default these commands work on the cluster's volumes, which 'stardust run -v' mounts in"
++ " VMs. With --store they work on a local chunk store, where a volume starts empty or as a"
++ " copy-on-write layer over an image or another volume."}, footer = {"stardust volume create data", "stardust volume ls"},
         subcommands = {
             VolumeListCommands.Create.class,
             VolumeListCommands.Ls.class,
@@ -45,15 +43,15 @@ final class VolumeCommand {
             name = "clone",
             mixinStandardHelpOptions = true,
             description =
-                    "Makes volumes that are as another is now, or as a snapshot (VOLUME@NAME); nothing is stored twice.")
+                    {"Clone a volume or a volume snapshot (VOLUME@NAME).", "The clones share their data with the source."}, footer = "stardust volume clone data data-test")
     static final class Clone extends StoreOrClusterAction {
         @Option(
                 names = "--host",
                 paramLabel = "HOST",
-                description = "where the new ones are to be (default: where that one is)")
+                description = "Create the clones on this host (default: the host of the source volume).")
         private String host;
 
-        @Parameters(index = "1..*", arity = "1..*", paramLabel = "TO", description = "the new ones")
+        @Parameters(index = "1..*", arity = "1..*", paramLabel = "TO", description = "Names of the new volumes.")
         private List<String> to;
 
         @Override
@@ -77,9 +75,10 @@ final class VolumeCommand {
     @Command(
             name = "seal",
             mixinStandardHelpOptions = true,
-            description = "Makes an image of a volume as it is now, all its layers in one; the volume goes on over it.")
+            description = {"Create an image from a volume in a local chunk store.", "All layers of the volume are merged into the image. The volume stays usable, as a layer"
++ " over the new image."}, footer = "stardust volume seal --store ./store data golden")
     static final class Seal extends VolumeAction {
-        @Parameters(index = "1", paramLabel = "IMAGE", description = "the new image's name")
+        @Parameters(index = "1", paramLabel = "IMAGE", description = "Name of the new image.")
         private String image;
 
         @Override
@@ -93,28 +92,28 @@ final class VolumeCommand {
             name = "reset",
             mixinStandardHelpOptions = true,
             description =
-                    "Drops what was written to a volume since it was made, once that is kept as a snapshot. Of a store:"
-                            + " since it was made, cloned, sealed or resized, and nothing is kept.")
+                    {"Reset a volume to its initial contents or to a snapshot.", "In a cluster, a snapshot of the current contents is taken first, unless --forget is given."
++ " In a local chunk store, all writes since the volume was created, cloned, sealed or resized"
++ " are discarded without a snapshot."}, footer = {"stardust volume reset data", "stardust volume reset data data@1"})
     static final class Reset extends StoreOrClusterAction {
-        @Parameters(index = "1", arity = "0..1", paramLabel = "SNAPSHOT", description = "go back to this snapshot")
+        @Parameters(index = "1", arity = "0..1", paramLabel = "SNAPSHOT", description = "Snapshot to restore (default: the volume's initial contents).")
         private String snapshot;
 
-        @Option(names = "--to", paramLabel = "SNAPSHOT", description = "the same")
+        @Option(names = "--to", paramLabel = "SNAPSHOT", description = "Restore this snapshot; the same as the SNAPSHOT argument.")
         private String option;
 
-        @Option(names = "--forget", description = "do not keep how it is now")
+        @Option(names = "--forget", description = "Do not take a snapshot of the current contents first.")
         private boolean forget;
 
         @Override
         void ask(ApiClient client) {
             if (snapshot != null && option != null) {
-                throw new CliException(CliException.USAGE, "name one snapshot: leave --to out");
+                throw new CliException(CliException.USAGE, "specify the snapshot only once: omit --to");
             }
             String to = snapshot == null ? option : snapshot;
             Volumes.WentBack done =
                     Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name);
-            out().println(name + " is as it was " + (to == null ? "made" : "at " + to)
-                    + (done.kept() == null ? "" : "; how it was before is kept as " + done.kept()));
+            out().println(name + " was reset to " + (to == null ? "its initial contents" : to) + (done.kept() == null ? "" : "; its previous contents are saved as " + done.kept()));
             if (done.earlierVolume() != null) {
                 out().println("Snapshot " + to + " belongs to an earlier volume, which has been removed.");
             }
@@ -132,10 +131,11 @@ final class VolumeCommand {
             name = "resize",
             mixinStandardHelpOptions = true,
             description =
-                    "Makes a volume larger; its file system grows when it is mounted next. Of a store also smaller:"
-                            + " what is cut off is gone, what is added is zero.")
+                    {"Change the size of a volume.", "A cluster volume can only grow; its file system grows at the next mount. A volume in a"
++ " local chunk store can also shrink: data beyond the new size is lost, and added space reads"
++ " as zeros."}, footer = "stardust volume resize data 20GiB")
     static final class Resize extends StoreOrClusterAction {
-        @Parameters(index = "1", paramLabel = "SIZE", converter = Bytes.class, description = "e.g. 20GiB")
+        @Parameters(index = "1", paramLabel = "SIZE", converter = Bytes.class, description = "New size, such as 20GiB.")
         private long sizeBytes;
 
         @Override
@@ -154,9 +154,9 @@ final class VolumeCommand {
     @Command(
             name = "dedup",
             mixinStandardHelpOptions = true,
-            description = "Moves what was written to volumes into chunks, so that it is stored once.")
+            description = "Deduplicate the data written to volumes in a local chunk store.", footer = "stardust volume dedup --store ./store")
     static final class Dedup extends StoreAction {
-        @Parameters(arity = "0..*", paramLabel = "NAME", description = "the volumes (default: all)")
+        @Parameters(arity = "0..*", paramLabel = "NAME", description = "Volumes to deduplicate (default: all).")
         private List<String> names;
 
         @Override
@@ -171,15 +171,15 @@ final class VolumeCommand {
     @Command(
             name = "snapshot",
             mixinStandardHelpOptions = true,
-            description = "Keeps what is in a volume of the cluster now, also while a VM writes to it.")
+            description = "Take a snapshot of a cluster volume, even while it is in use.", footer = "stardust volume snapshot data --name nightly")
     static final class Snapshot extends AskCommand<Volumes.Moment> {
-        @Parameters(paramLabel = "VOLUME")
+        @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
         private String volume;
 
         @Option(
                 names = "--name",
                 paramLabel = "NAME",
-                description = "it is called VOLUME@NAME (default: the next number)")
+                description = "Name the snapshot VOLUME@NAME (default: the next free number).")
         private String name;
 
         @Override
@@ -196,21 +196,21 @@ final class VolumeCommand {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description = "Makes a volume of the cluster of a folder, a tar, or a disk that is an ext4.")
+            description = "Create a cluster volume from a directory, tar archive or ext4 image.", footer = "stardust volume import site ./public")
     static final class Import extends AskCommand<Volumes.Volume> {
-        @Parameters(index = "0", paramLabel = "NAME", description = "the new volume")
+        @Parameters(index = "0", paramLabel = "NAME", description = "Name of the new volume.")
         private String name;
 
-        @Parameters(index = "1", paramLabel = "FILE", description = "of this machine; '-' for what comes from stdin")
+        @Parameters(index = "1", paramLabel = "FILE", description = "Local directory, tar archive or ext4 disk image, or - for standard input.")
         private Path file;
 
         @Option(
                 names = "--size",
                 paramLabel = "SIZE",
-                description = "its size (default: a disk's own; what files take and 128MiB)")
+                description = "Set the volume's size, such as 10GiB (default: the size of the disk image, or the size of" + " the files plus 128MiB).")
         private String size;
 
-        @Option(names = "--host", paramLabel = "HOST", description = "where (default: the node's host)")
+        @Option(names = "--host", paramLabel = "HOST", description = "Create the volume on this host (default: the host of the node you connect to).")
         private String host;
 
         @Override

@@ -18,25 +18,25 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** What is done with the bytes of volumes. */
+/** The {@code stardust volume} subcommands that read, write, export and compare the raw contents of volumes. */
 final class VolumeDataCommands {
     private VolumeDataCommands() {}
 
-    /** A command about a range of a volume. */
+    /** Base class for commands that act on a byte range of a volume. */
     abstract static class OfRange extends VolumeAction {
         @Option(
                 names = "--offset",
                 paramLabel = "BYTES",
                 converter = Bytes.class,
                 defaultValue = "0",
-                description = "where to begin (default 0)")
+                description = "Start at this byte offset, such as 4096 or 1MiB (default: 0).")
         long offset;
 
         @Option(
                 names = "--length",
                 paramLabel = "BYTES",
                 converter = Bytes.class,
-                description = "how much (default: up to the end)")
+                description = "Limit the range to this many bytes, such as 64KiB (default: to the end of the volume).")
         Long length;
 
         abstract void act(LayeredVolume volume, long bytes) throws IOException;
@@ -47,14 +47,14 @@ final class VolumeDataCommands {
                 long bytes = length != null ? length : Math.max(0, volume.sizeBytes() - offset);
                 if (offset > volume.sizeBytes() || bytes > volume.sizeBytes() - offset) {
                     throw new CliException(
-                            CliException.USAGE, "volume " + name + " has " + volume.sizeBytes() + " bytes");
+                            CliException.USAGE, "the range is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
                 }
                 act(volume, bytes);
             }
         }
     }
 
-    @Command(name = "read", mixinStandardHelpOptions = true, description = "Writes bytes of a volume to stdout.")
+    @Command(name = "read", mixinStandardHelpOptions = true, description = "Write bytes of a volume in a local chunk store to standard output.", footer = "stardust volume read --store ./store data --offset 1MiB --length 4KiB")
     static final class Read extends OfRange {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
@@ -67,7 +67,7 @@ final class VolumeDataCommands {
     @Command(
             name = "discard",
             mixinStandardHelpOptions = true,
-            description = "Makes a range of a volume zero and gives its space back.")
+            description = "Zero a range of a volume in a local chunk store and free its space.", footer = "stardust volume discard --store ./store data --offset 1GiB --length 512MiB")
     static final class Discard extends OfRange {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
@@ -79,9 +79,9 @@ final class VolumeDataCommands {
     @Command(
             name = "write",
             mixinStandardHelpOptions = true,
-            description = "Writes a file, or stdin, into a volume; durable when it ends.")
+            description = {"Write a file into a volume in a local chunk store.", "The data is durable when the command exits."}, footer = "stardust volume write --store ./store data disk.raw")
     static final class Write extends VolumeAction {
-        @Parameters(index = "1", paramLabel = "FILE", description = "what to write; '-' for stdin")
+        @Parameters(index = "1", paramLabel = "FILE", description = "File to write into the volume, or - for standard input.")
         private Path file;
 
         @Option(
@@ -89,7 +89,7 @@ final class VolumeDataCommands {
                 paramLabel = "BYTES",
                 converter = Bytes.class,
                 defaultValue = "0",
-                description = "where to begin (default 0)")
+                description = "Start at this byte offset, such as 4096 or 1MiB (default: 0).")
         private long offset;
 
         @Override
@@ -99,7 +99,7 @@ final class VolumeDataCommands {
                     LayeredVolume volume = local.volumes().open(name)) {
                 if (offset > volume.sizeBytes()) {
                     throw new CliException(
-                            CliException.USAGE, "volume " + name + " has " + volume.sizeBytes() + " bytes");
+                            CliException.USAGE, "--offset is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
                 }
                 out().printf("%s written%n", Units.bytes(VolumeStreams.write(volume, offset, from)));
             }
@@ -109,30 +109,30 @@ final class VolumeDataCommands {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Writes a volume into a new raw, sparse file, or serves it to other programs.")
+            description = "Export a volume to a sparse raw file, or serve it over NBD.", footer = {"stardust volume export data data.ext4", "stardust volume export --store ./store data --nbd /tmp/data.sock"})
     static final class Export extends StoreOrClusterAction {
-        @Parameters(index = "1", arity = "0..1", paramLabel = "FILE", description = "the file to be made")
+        @Parameters(index = "1", arity = "0..1", paramLabel = "FILE", description = "File to create. Required unless --nbd is given.")
         private Path file;
 
         @Option(
                 names = "--nbd",
                 paramLabel = "SOCKET",
-                description = "serve it at this unix socket, by the NBD protocol, until Ctrl-C")
+                description = "With --store, serve the volume over NBD on this Unix socket until Ctrl-C.")
         private Path socket;
 
-        @Option(names = "--readonly", description = "with --nbd: refuse what would change it")
+        @Option(names = "--readonly", description = "With --nbd, reject writes.")
         private boolean readOnly;
 
-        @Option(names = "--once", description = "with --nbd: end with the last client")
+        @Option(names = "--once", description = "With --nbd, exit when the last client disconnects.")
         private boolean once;
 
         @Override
         void act(LocalStore local) throws IOException {
             if ((file == null) == (socket == null)) {
-                throw new CliException(CliException.USAGE, "name a file to be made, or a socket by --nbd");
+                throw new CliException(CliException.USAGE, "specify either a FILE to create or --nbd SOCKET");
             }
             if (socket == null && (readOnly || once)) {
-                throw new CliException(CliException.USAGE, "--readonly and --once go with --nbd");
+                throw new CliException(CliException.USAGE, "--readonly and --once require --nbd");
             }
             if (socket == null) {
                 write(local);
@@ -146,13 +146,12 @@ final class VolumeDataCommands {
             if (file == null || socket != null || readOnly || once) {
                 throw new CliException(
                         CliException.USAGE,
-                        "name a file to be made; only volumes of a store (--store) are served by --nbd");
+                        "specify a FILE to create; --nbd works only for volumes in a local chunk store (--store)");
             }
             if (file.toString().matches("-|.*\\.(tar|tgz|gz|zip|qcow2)") || Files.isDirectory(file)) {
                 throw new CliException(
                         CliException.USAGE,
-                        "a volume is written as a raw disk into a new file, like " + name
-                                + ".ext4; 'stardust cp' gives files and tars of a VM that has it");
+                        "a volume can only be exported to a new raw disk file, like " + name + ".ext4; to get files or a tar archive, use 'stardust cp' with a VM that mounts the volume");
             }
             String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name)
                     .manifest();
@@ -173,15 +172,16 @@ final class VolumeDataCommands {
     @Command(
             name = "diff",
             mixinStandardHelpOptions = true,
-            description = "Tells where two volumes differ; only what was written since they parted is read.")
+            description = {"List the ranges in which two volumes of a local chunk store differ.", "Prints an offset and a length in bytes per range. Only data written since the volumes"
++ " diverged is read."}, footer = "stardust volume diff --store ./store data data-test")
     static final class Diff extends StoreAction {
         @Mixin
         private OutputOptions output;
 
-        @Parameters(index = "0", paramLabel = "ONE", description = "a volume")
+        @Parameters(index = "0", paramLabel = "ONE", description = "First volume.")
         private String one;
 
-        @Parameters(index = "1", paramLabel = "OTHER", description = "another")
+        @Parameters(index = "1", paramLabel = "OTHER", description = "Second volume.")
         private String other;
 
         @Override

@@ -15,27 +15,30 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** What can be done with volumes of the cluster, and with those of a store as well. */
+/**
+ * The {@code volume create}, {@code ls}, {@code inspect} and {@code rm} commands, for the cluster or a local chunk
+ * store.
+ */
 final class VolumeListCommands {
     private static final long BYTES_PER_MIB = 1 << 20;
 
     private VolumeListCommands() {}
 
-    /** A size as the cluster takes it, rounded up. */
+    /** Formats a size for the API, rounded up to whole MiB. */
     static String inMib(long sizeBytes) {
         if (sizeBytes < BYTES_PER_MIB) {
             throw new CliException(
-                    CliException.USAGE, "a volume of the cluster has 16MiB at least: write its size like 512M or 10G");
+                    CliException.USAGE, "a cluster volume must be at least 16MiB: write the size with a unit, like 512M or 10G");
         }
         return ((sizeBytes - 1) / BYTES_PER_MIB + 1) + "MiB";
     }
 
-    /** With a store if one is named, else by the node. */
+    /** Base class for commands that use a local chunk store if one is given, else the cluster. */
     abstract static class OfBoth extends AskCommand<JsonNode> {
         @Mixin
         private StoreOption store;
 
-        /** Does it with a store; gives what is to be printed. */
+        /** Runs the command on a local store and returns the result to print. */
         abstract JsonNode here(LocalStore local) throws IOException;
 
         @Override
@@ -52,25 +55,25 @@ final class VolumeListCommands {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = "Makes a volume, which takes next to no room, whatever its size.")
+            description = {"Create a volume.", "Only written data uses space, whatever the volume's size."}, footer = "stardust volume create data --size 20GiB")
     static final class Create extends OfBoth {
-        @Parameters(paramLabel = "NAME", description = "its name")
+        @Parameters(paramLabel = "NAME", description = "Name of the new volume.")
         private String name;
 
         @Option(
                 names = "--size",
                 paramLabel = "SIZE",
                 converter = Bytes.class,
-                description = "its size, e.g. 10GiB, which it has without --store unless another is said")
+                description = "Set the volume's size, such as 20GiB (default: 10GiB; with --store, either --size or" + " --image is required).")
         private Long sizeBytes;
 
-        @Option(names = "--image", paramLabel = "IMAGE", description = "with --store: what an image holds")
+        @Option(names = "--image", paramLabel = "IMAGE", description = "With --store, start the volume with the contents of this image.")
         private String image;
 
         @Option(
                 names = "--host",
                 paramLabel = "HOST",
-                description = "without --store: where (default: the node's host)")
+                description = "Create the volume on this host (default: the host of the node you connect to). Not with" + " --store.")
         private String host;
 
         @Option(
@@ -83,7 +86,7 @@ final class VolumeListCommands {
         JsonNode here(LocalStore local) throws IOException {
             StoreOrClusterAction.requireCluster(durability != null, "--durability");
             if ((sizeBytes == null) == (image == null)) {
-                throw new CliException(CliException.USAGE, "of a store: give either --size or --image");
+                throw new CliException(CliException.USAGE, "with --store, specify either --size or --image");
             }
             if (image != null) {
                 local.volumes().createFrom(name, local.image(image));
@@ -96,7 +99,7 @@ final class VolumeListCommands {
         @Override
         JsonNode ask(ApiClient client) {
             if (image != null) {
-                throw new CliException(CliException.USAGE, "--image is for a store: name it by --store");
+                throw new CliException(CliException.USAGE, "--image requires --store");
             }
             Volumes.Create volume =
                     new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host, durability);
@@ -120,9 +123,10 @@ final class VolumeListCommands {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = "Lists the volumes, and which VMs have them, or what each of a store has written.")
+            description = {"List volumes.", "For cluster volumes, this shows the VMs that use them. With --store, it shows how much"
++ " data each volume has written."}, footer = "stardust volume ls")
     static final class Ls extends OfBoth {
-        @Option(names = "--snapshots", description = "list their snapshots")
+        @Option(names = "--snapshots", description = "List volume snapshots instead of volumes.")
         private boolean snapshots;
 
         @Override
@@ -143,7 +147,7 @@ final class VolumeListCommands {
 
         @Override
         void show(PrintWriter out, JsonNode volumes) {
-            // Those of a store have layers.
+            // Only volumes of a local store have layers.
             if (volumes.path(0).has("layers")) {
                 showStore(out, volumes);
             } else if (snapshots) {
@@ -197,9 +201,9 @@ final class VolumeListCommands {
         }
     }
 
-    @Command(name = "inspect", mixinStandardHelpOptions = true, description = "Shows volumes as JSON.")
+    @Command(name = "inspect", mixinStandardHelpOptions = true, description = "Show volumes as JSON.", footer = "stardust volume inspect data")
     static final class Inspect extends OfBoth {
-        @Parameters(arity = "1..*", paramLabel = "NAME", description = "the volumes")
+        @Parameters(arity = "1..*", paramLabel = "NAME", description = "Volumes to show.")
         private List<String> names;
 
         @Override
@@ -225,12 +229,12 @@ final class VolumeListCommands {
             name = "rm",
             mixinStandardHelpOptions = true,
             description =
-                    "Removes volumes that no VM has; of a store, 'image gc' gives back the space of what only they had.")
+                    {"Remove volumes that no VM uses.", "In a local chunk store, run 'stardust image gc' afterwards to free the space."}, footer = "stardust volume rm data")
     static final class Remove extends OfBoth {
         @Parameters(
                 arity = "1..*",
                 paramLabel = "NAME",
-                description = "the volumes, or snapshots of them (VOLUME@NAME)")
+                description = "Volumes or volume snapshots (VOLUME@NAME) to remove.")
         private List<String> names;
 
         @Override

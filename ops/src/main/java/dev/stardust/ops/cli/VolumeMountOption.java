@@ -9,24 +9,24 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * A volume as it is written behind {@code -v}: {@code NAME:/path[:ro|:rw][:size=2GiB]}, or a folder of this machine,
- * {@code ./folder:/path[:ro|:rw]}.
+ * Parses a {@code -v} value: a volume, {@code NAME:/path[:ro|:rw][:size=2GiB]}, or a host directory, {@code
+ * ./directory:/path[:ro|:rw]}.
  */
 final class VolumeMountOption {
     private static final String SIZE = "size=";
     private static final Pattern FOLDER = Pattern.compile("(?:/|~|\\.\\.?(?:/|\\z)).*", Pattern.DOTALL);
     private static final String HOME = "~";
 
-    /** What other tools take behind a folder, and what is so here anyway, or no matter. */
+    /** Docker mount options that are accepted for a host directory and have no effect here. */
     private static final Set<String> NEEDLESS = Set.of("z", "Z", "cached", "delegated", "consistent");
 
     private VolumeMountOption() {}
 
-    /** The same as an entry of {@code volumes} in a deployment file; the node checks the values. */
+    /** Returns an entry of {@code volumes} in a deployment file. The node validates the values. */
     static Map<String, Object> parse(String text) {
         List<String> parts = Arrays.asList(text.split(":", -1));
         if (parts.size() < 2 || parts.get(0).isEmpty() || parts.get(1).isEmpty()) {
-            throw wrong("it is NAME:/path or ./folder:/path, with :ro behind it if need be", text);
+            throw wrong("expected NAME:/path or ./directory:/path, optionally followed by :ro", text);
         }
         boolean folder = FOLDER.matcher(parts.get(0)).matches();
         Map<String, Object> volume = new LinkedHashMap<>();
@@ -51,7 +51,7 @@ final class VolumeMountOption {
                     .toString();
         }
         if (!folder.equals(HOME) && !folder.startsWith(HOME + "/")) {
-            throw wrong("only your own home is known as ~", text);
+            throw wrong("~USER is not supported: write the full path", text);
         }
         return Path.of(System.getProperty("user.home") + folder.substring(1))
                 .normalize()
@@ -61,7 +61,7 @@ final class VolumeMountOption {
     private static void addToFolder(String part, Map<String, Object> volume, String text) {
         for (String word : part.split(",", -1)) {
             if (word.startsWith(SIZE)) {
-                throw wrong("a folder has the room that there is on its host", text);
+                throw wrong("size= does not apply to a host directory", text);
             }
             if (!NEEDLESS.contains(word)) {
                 add(word, volume, text);
@@ -79,10 +79,10 @@ final class VolumeMountOption {
             before = volume.put("durability", part);
         } else {
             throw wrong(
-                    "behind the path only ro, rw, replicated and size=2GiB may stand, with colons between them", text);
+                    "the only options after the path are ro, rw, replicated and size=2GiB, separated by colons", text);
         }
         if (before != null) {
-            throw wrong("'" + part + "' is one too many", text);
+            throw wrong("'" + part + "' repeats or contradicts an earlier option", text);
         }
     }
 

@@ -10,14 +10,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 
-/** Serves a volume by the NBD protocol. */
+/** Serves a volume of a local chunk store over NBD (Network Block Device) on a Unix socket. */
 final class VolumeServing {
     private VolumeServing() {}
 
     /**
-     * Serves a volume until this process is told to end, and closes it: what was written is durable then.
+     * Serves the volume until the process is terminated, then closes it, which makes all writes durable.
      *
-     * @param once whether to end with the last client too
+     * @param once whether to also stop when the last client disconnects
      */
     static void serve(String name, Volume volume, Path socket, boolean readOnly, boolean once, PrintWriter out)
             throws IOException {
@@ -34,14 +34,14 @@ final class VolumeServing {
                 new CountDownLatch(1).await();
             }
         } catch (InterruptedException e) {
-            // By the hook: this process ends, once the volume is closed.
+            // Interrupted by the shutdown hook, which waits until the volume is closed.
         } finally {
             over.countDown();
         }
         try {
             Runtime.getRuntime().removeShutdownHook(stop);
         } catch (IllegalStateException e) {
-            // The hook runs already.
+            // The JVM is already shutting down.
         }
     }
 
@@ -53,7 +53,7 @@ final class VolumeServing {
         }
     }
 
-    /** What has the serving thread end when this process is to end, and waits until it has. */
+    /** Returns a shutdown hook that interrupts the serving thread and waits for it. */
     private static Thread stopOf(Thread serving, CountDownLatch over) {
         return new Thread(
                 () -> {

@@ -18,7 +18,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "wait",
         mixinStandardHelpOptions = true,
-        description = "Waits until VMs have ended, and prints what the command of each returned.")
+        description = "Wait until VMs stop, and print their exit codes.", footer = "stardust wait job-1 job-2")
 final class WaitCommand implements Callable<Integer> {
     private static final long POLL_MS = 200;
     private static final int UNKNOWN = -1;
@@ -26,7 +26,7 @@ final class WaitCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Parameters(paramLabel = "VM", arity = "1..*")
+    @Parameters(paramLabel = "VM", arity = "1..*", description = "Names of the VMs.")
     private List<String> vms;
 
     @Spec
@@ -49,7 +49,7 @@ final class WaitCommand implements Callable<Integer> {
             try {
                 there = client.tree(Vms.GET, null, "", vm);
             } catch (CliException e) {
-                // One that is removed when it ends has nobody else to tell its code.
+                // A VM with --rm is already gone, so use the exit code seen while attached.
                 if (seen != UNKNOWN && e.exitCode() == CliException.NOT_FOUND) {
                     return seen;
                 }
@@ -60,7 +60,9 @@ final class WaitCommand implements Callable<Integer> {
         return there.path("exitCode").asInt(seen != UNKNOWN ? seen : failed ? InGuest.OWN_FAILURE : 0);
     }
 
-    /** What the command returns; unknown if it cannot be looked on at to its end, as while its VM moves. */
+    /**
+     * Attaches to the VM's command and returns its exit code, or UNKNOWN if the session breaks, as during a migration.
+     */
     private static int lookOn(ApiClient client, String vm) throws IOException {
         SessionClient session = new SessionClient(client, vm);
         try {

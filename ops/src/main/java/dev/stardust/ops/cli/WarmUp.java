@@ -9,22 +9,25 @@ import java.io.UncheckedIOException;
 import java.net.URI;
 import java.util.UUID;
 
-/** Loads what a command will need beside picocli, which takes as long to begin. */
+/**
+ * Shortens CLI start-up by loading the JSON, HTTP or chunk store classes on a background thread while picocli
+ * initializes.
+ */
 final class WarmUp {
     private WarmUp() {}
 
-    /** @param ofStore whether the command works on a store, and asks no node */
+    /** @param ofStore whether the command uses a local chunk store instead of a node */
     static void begin(boolean ofStore) {
         Proxies.configureJdk();
         Thread thread = new Thread(ofStore ? LocalStore::warmUp : WarmUp::request, "warm-up");
         thread.setDaemon(true);
         thread.setUncaughtExceptionHandler((failed, failure) -> {
-            // The command will meet the same, and tell it.
+            // The command will hit the same failure and report it.
         });
         thread.start();
     }
 
-    /** Loads what a request takes; none is made. */
+    /** Loads the classes that a request needs, without sending one. */
     private static void request() {
         try {
             Api.JSON.treeToValue(Api.JSON.readTree(Api.JSON.writeValueAsBytes(new Named(""))), Named.class);

@@ -3,14 +3,14 @@ package dev.stardust.ops.cli;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** A number of CPUs. Container tools take shares of one, so people type {@code 2.0} and {@code 0.5}. */
+/** Parses {@code --cpus}. Docker allows fractions, so {@code 2.0} is accepted and {@code 0.5} gets a clear error. */
 final class WholeCpus implements ITypeConverter<Integer> {
     @Override
     public Integer convert(String text) {
         try {
             return Integer.valueOf(text.replaceFirst("\\.0*$", ""));
         } catch (NumberFormatException e) {
-            throw new TypeConversionException("a VM has whole CPUs: give a number like 1 or 2, not '" + text + "'");
+            throw new TypeConversionException("a VM needs a whole number of CPUs, like 1 or 2, not '" + text + "'");
         }
     }
 }

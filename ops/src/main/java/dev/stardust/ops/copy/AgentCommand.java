@@ -8,20 +8,26 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
 
-/** The agent, run as a command that packs or unpacks files, in a guest or here. */
+/**
+ * One end of a copy, implemented by running the guest agent's binary to pack or unpack files, in a VM or on this
+ * machine.
+ */
 public final class AgentCommand implements Source, Target {
-    /** What runs somewhere. */
+    /** A running instance of the agent's binary. */
     public interface Program extends AutoCloseable {
-        /** To its input. */
+        /** The program's standard input. */
         OutputStream input();
 
-        /** Of its output. */
+        /** The program's standard output. */
         InputStream output();
 
-        /** How it ended: empty if all is well, else what it said. Waits for that; its input has ended. */
+        /**
+         * Waits for the program to exit after its input was closed. Returns its error message, or an empty string on
+         * success.
+         */
         String end() throws IOException;
 
-        /** Ends it. */
+        /** Stops the program. */
         @Override
         void close();
     }
@@ -33,22 +39,22 @@ public final class AgentCommand implements Source, Target {
         this.program = program;
     }
 
-    /** The arguments of the one that packs, behind its name. */
+    /** Returns the agent's arguments for packing a path. */
     public static List<String> packing(String path, boolean follow) {
         return List.of(follow ? "--pack-followed" : "--pack", path);
     }
 
-    /** The arguments of the one that unpacks. */
+    /** Returns the agent's arguments for unpacking to a path. */
     public static List<String> unpacking(String path) {
         return List.of("--unpack", path);
     }
 
-    /** One that packs. */
+    /** Wraps a program that was started with {@link #packing}. */
     public static Source source(Program program) {
         return new AgentCommand(program);
     }
 
-    /** One that unpacks. */
+    /** Wraps a program that was started with {@link #unpacking}. */
     public static Target target(Program program) {
         return new AgentCommand(program);
     }
@@ -61,10 +67,10 @@ public final class AgentCommand implements Source, Target {
                 return record;
             }
         } catch (EOFException e) {
-            // Why is said by its end.
+            // finish() reports the cause.
         }
         finish();
-        throw new IOException("the files ended too early");
+        throw new IOException("the stream of copied files ended unexpectedly");
     }
 
     @Override
@@ -83,7 +89,7 @@ public final class AgentCommand implements Source, Target {
         try {
             program.input().close();
         } catch (IOException e) {
-            // It has ended before: that says why.
+            // The program has already exited; end() reports why.
         }
         String why = program.end();
         if (!why.isEmpty()) {

@@ -5,7 +5,7 @@ import dev.stardust.vm.agent.ArchiveRecord;
 import java.io.IOException;
 import java.io.InputStream;
 
-/** What comes by a stream, as one file. */
+/** A copy source that presents a byte stream as a single file. */
 public final class ContentSource implements Source {
     private static final int PIECE_BYTES = 64 << 10;
 
@@ -17,7 +17,7 @@ public final class ContentSource implements Source {
         this.in = in;
     }
 
-    /** A stream for that target: a tar where there is a folder, else what is in a file. */
+    /** Reads the stream as a tar archive if the target is a directory, else as the content of one file. */
     public static Source of(InputStream in, Target target) throws IOException {
         ArchiveEntry there = target.place();
         return there != null && there.isFolder() ? new TarSource(in) : new ContentSource(in);
@@ -28,7 +28,7 @@ public final class ContentSource implements Source {
         try {
             in.close();
         } catch (IOException e) {
-            begun = true; // It was only read.
+            begun = true; // Failing to close an input loses no data.
         }
     }
 

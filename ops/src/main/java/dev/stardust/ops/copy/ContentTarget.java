@@ -5,7 +5,7 @@ import dev.stardust.vm.agent.ArchiveRecord;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** A stream that gets what is in a file, and of a folder a tar. */
+/** A copy target that writes to a byte stream: the content of a single file, or a tar archive of a directory. */
 public final class ContentTarget implements Target {
     private static final int ZEROS = 64 << 10;
 
@@ -15,9 +15,9 @@ public final class ContentTarget implements Target {
     private boolean begun;
 
     /**
-     * One.
+     * Creates the target.
      *
-     * @param always whether also a file comes in a tar
+     * @param always whether to write a tar archive for a single file too
      */
     public ContentTarget(OutputStream out, boolean always) {
         this.out = out;

@@ -11,13 +11,13 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
 /**
- * One copy. What comes from a guest may be anything: each entry has to lie directly in the folder that was opened last, so that none gets
- * through a link to where nobody wanted it.
+ * Streams the entries of one {@code stardust cp} from a source to a target. A guest is untrusted, so each entry must be
+ * a direct child of the currently open directory. This prevents writes outside the target through symbolic links.
  */
 public final class Copy {
     private static final int ALL_PERMISSIONS = 07777;
 
-    /** Nothing of a guest runs on this host as somebody else. */
+    /** Drops the setuid, setgid and sticky bits from files that are copied to this machine. */
     private static final int HARMLESS_PERMISSIONS = 0777;
 
     private final Source source;
@@ -27,7 +27,7 @@ public final class Copy {
     private final Consumer<String> skipped;
     private final LongConsumer progress;
 
-    /** Names as ISO 8859-1, in which each byte is a character. */
+    /** The open directories. Paths are decoded as ISO 8859-1, which preserves every byte. */
     private final ArrayDeque<String> folders = new ArrayDeque<>();
 
     private final Set<String> linked = new HashSet<>();
@@ -39,12 +39,12 @@ public final class Copy {
     private volatile boolean stopped;
 
     /**
-     * A copy.
+     * Prepares a copy.
      *
-     * @param owners whether files stay their owners', by number
-     * @param toHost whether it is for this host
-     * @param skipped is told what cannot be copied
-     * @param progress is told how many bytes are done
+     * @param owners whether to preserve numeric owners
+     * @param toHost whether the target is on this machine
+     * @param skipped receives a message for each entry that cannot be copied
+     * @param progress receives the number of bytes copied so far
      */
     public Copy(
             Source source,
@@ -61,18 +61,18 @@ public final class Copy {
         this.progress = progress;
     }
 
-    /** Has it end soon, and undone. */
+    /** Cancels the copy, which is then rolled back. */
     public void stop() {
         stopped = true;
     }
 
     /**
-     * Copies.
+     * Runs the copy.
      *
-     * @param name that the source keeps within a folder
-     * @param contents whether it is only what is in it, if it is a folder
-     * @param typed what was named as the target
-     * @param parents whether folders may be made that the target lies in
+     * @param name the source's name when it is copied into a directory
+     * @param contents whether to copy only the contents of a source directory
+     * @param typed the target as the user typed it
+     * @param parents whether missing parent directories of the target may be created
      */
     public void run(String name, boolean contents, String typed, boolean parents) throws IOException {
         try {
@@ -103,11 +103,11 @@ public final class Copy {
 
     private void requireGoingOn() throws CopyException {
         if (stopped) {
-            throw new CopyException("it was interrupted");
+            throw new CopyException("the copy was interrupted");
         }
     }
 
-    /** What fails at the target is told by its end. */
+    /** Writes a record. If that fails, finishing the target reports the real cause. */
     private void give(ArchiveRecord record) throws IOException {
         try {
             target.put(record);
@@ -117,7 +117,7 @@ public final class Copy {
         }
     }
 
-    /** Without its end a copy leaves nothing. */
+    /** Finishing the target without an END record rolls the copy back. */
     private void undo(IOException why) {
         try {
             target.finish();
@@ -131,7 +131,7 @@ public final class Copy {
             case ArchiveRecord.ENTRY -> entry(ArchiveEntry.of(record));
             case ArchiveRecord.DATA, ArchiveRecord.HOLE -> {
                 if (!inFile && !skipping) {
-                    throw new IOException("there is content without a file");
+                    throw new IOException("invalid copy stream: file data arrived without a file entry");
                 }
                 if (inFile) {
                     give(record);
@@ -139,7 +139,7 @@ public final class Copy {
                     progress.accept(done);
                 }
             }
-            default -> throw new IOException("record " + record.type() + " is not known here");
+            default -> throw new IOException("invalid copy stream: unknown record type " + record.type());
         }
     }
 
@@ -149,7 +149,7 @@ public final class Copy {
         skipping = false;
         if (entry.isFolder() && entry.again()) {
             if (!path.equals(folders.poll())) {
-                throw new IOException("a folder ends that is not open");
+                throw new IOException("invalid copy stream: it closes a directory that is not open");
             }
         } else {
             requireInFolder(path);
@@ -161,7 +161,7 @@ public final class Copy {
             }
         } else if (entry.isFile()) {
             if (same != null && !same.equals(path) && !linked.contains(same)) {
-                throw new IOException("a file is the same as one that did not come");
+                throw new IOException("invalid copy stream: a hard link refers to a file that was not sent");
             }
             if (path.equals(same)) {
                 linked.add(path);
@@ -170,8 +170,7 @@ public final class Copy {
             inFile = same == null;
         } else if (!entry.isLink()) {
             skipping = true;
-            skipped.accept(new String(Place.joined(root, entry.path()), StandardCharsets.UTF_8)
-                    + " is left out: it is a device, a socket or a pipe");
+            skipped.accept("skipping " + new String(Place.joined(root, entry.path()), StandardCharsets.UTF_8) + ": it is a device, a socket or a pipe");
             return;
         }
         ArchiveEntry placed = entry.at(
@@ -192,7 +191,7 @@ public final class Copy {
         String parent = folders.peek();
         String name = parent != null && path.startsWith(parent + "/") ? path.substring(parent.length() + 1) : "";
         if (name.isEmpty() || name.contains("/") || name.equals(".") || name.equals("..")) {
-            throw new IOException("a file comes that is not in the folder before it");
+            throw new IOException("invalid copy stream: an entry lies outside its parent directory");
         }
     }
 }

@@ -2,7 +2,7 @@ package dev.stardust.ops.copy;
 
 import java.io.IOException;
 
-/** Why something cannot be copied, for who wanted it. */
+/** A copy failure whose message is meant for the user. */
 public final class CopyException extends IOException {
     private static final long serialVersionUID = 1L;
 

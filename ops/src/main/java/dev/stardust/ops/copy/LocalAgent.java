@@ -18,7 +18,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The agent's program run on this host, so that both ends of a copy do the same. */
+/** Runs the guest agent's binary on this machine, so that both ends of a copy use the same packing code. */
 public final class LocalAgent implements AgentCommand.Program {
     private static final int BUFFER_BYTES = 256 << 10;
 
@@ -35,14 +35,14 @@ public final class LocalAgent implements AgentCommand.Program {
         errorReader.start();
     }
 
-    /** Starts it. */
+    /** Starts the agent with these arguments. */
     public static LocalAgent start(List<String> arguments) throws IOException {
         if (!HostSystem.IS_LINUX) {
             throw new IOException(HostSystem.needsLinux("this copy") + ": send a tar through 'stardust exec -i'");
         }
         URL resource = GuestAgent.class.getResource("stardust-agent");
         if (resource == null) {
-            throw new IOException("the guest's agent is missing in this installation: build it again");
+            throw new IOException("the guest agent is missing from this installation: rebuild it with './stardust build'");
         }
         if (resource.getProtocol().equals("file")) {
             return new LocalAgent(start(Path.of(URI.create(resource.toString())), arguments));
@@ -56,7 +56,7 @@ public final class LocalAgent implements AgentCommand.Program {
         return ProcessContext.current().builder(command).start();
     }
 
-    /** From an archive of the installation it has to be a file for a moment. */
+    /** Extracts the binary from its jar to a temporary file, which is deleted once the process has started. */
     private static Process startCopy(URL resource, List<String> arguments) throws IOException {
         Path program = Files.createTempFile(
                 "stardust-agent",
@@ -96,7 +96,7 @@ public final class LocalAgent implements AgentCommand.Program {
             int code = process.waitFor();
             errorReader.join();
             String said = errors.toString(StandardCharsets.UTF_8).strip();
-            return code == 0 ? "" : said.isEmpty() ? "copying here ended with code " + code : said;
+            return code == 0 ? "" : said.isEmpty() ? "the local copy process exited with code " + code : said;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);

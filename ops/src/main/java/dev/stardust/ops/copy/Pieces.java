@@ -9,7 +9,7 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.function.BooleanSupplier;
 
-/** Bytes that one thread writes and another one takes, as much at once as there is. */
+/** A bounded in-memory pipe between two threads. The reader takes buffered writes in batches. */
 public final class Pieces extends OutputStream {
     private static final int MOST_BYTES = 2 << 20;
 
@@ -22,9 +22,9 @@ public final class Pieces extends OutputStream {
     private boolean unwanted;
 
     /**
-     * None yet.
+     * Creates an empty pipe.
      *
-     * @param strict whether to write fails when nobody takes any more
+     * @param strict whether writes fail, instead of being discarded, once the reader has stopped
      */
     public Pieces(boolean strict) {
         this.strict = strict;
@@ -40,11 +40,11 @@ public final class Pieces extends OutputStream {
         put(Arrays.copyOfRange(from, offset, offset + length));
     }
 
-    /** Writes bytes that nobody changes any more; waits while much of the earlier ones is there. */
+    /** Adds bytes without copying them, so the caller must not modify them. Blocks while the buffer is full. */
     public synchronized void put(byte[] piece) throws IOException {
         awaitThat(() -> bytes < MOST_BYTES || unwanted);
         if (unwanted && strict) {
-            throw new IOException("nobody takes this any more");
+            throw new IOException("the receiver has stopped reading");
         }
         if (piece.length > 0 && !unwanted) {
             pieces.add(piece);
@@ -64,14 +64,14 @@ public final class Pieces extends OutputStream {
         }
     }
 
-    /** Nothing more comes. */
+    /** Marks the end of the data. */
     @Override
     public synchronized void close() {
         ended = true;
         notifyAll();
     }
 
-    /** Nobody takes any more. */
+    /** Stops reading and discards the buffered data. */
     public synchronized void drop() {
         unwanted = true;
         ended = true;
@@ -79,7 +79,9 @@ public final class Pieces extends OutputStream {
         notifyAll();
     }
 
-    /** What has been written, about so much at most; waits while that is nothing. Null at the end. */
+    /**
+     * Blocks until there is data, and returns up to {@code most} bytes, or one larger write. Returns null at the end.
+     */
     public synchronized byte[] take(int most) throws IOException {
         awaitThat(() -> !pieces.isEmpty() || ended);
         if (pieces.isEmpty()) {
@@ -100,7 +102,7 @@ public final class Pieces extends OutputStream {
         return length == all.length ? all : Arrays.copyOf(all, length);
     }
 
-    /** To be read by one thread. */
+    /** Returns the reading side, for use by one thread. */
     public InputStream input() {
         return new BulkInputStream() {
             private byte[] piece = {};

@@ -3,27 +3,27 @@ package dev.stardust.ops.copy;
 import dev.stardust.vm.agent.ArchiveEntry;
 import java.nio.charset.StandardCharsets;
 
-/** Where a copy gets its place, by the rules of docker cp, which are those of cp but for what does not exist yet. */
+/** Computes the destination path of a copy by the rules of {@code docker cp}. */
 final class Place {
     private Place() {}
 
     /**
-     * The path of what is copied.
+     * Returns the destination path.
      *
-     * @param name of the source, which it keeps in a folder; "" to have what is in a folder there
-     * @param typed what was named as the target
-     * @param there what is there
-     * @param parents whether folders may be made that it lies in
+     * @param name the source's name inside a target directory, or "" to copy only a directory's contents
+     * @param typed the target as the user typed it
+     * @param there the entry that exists at the target
+     * @param parents whether missing parent directories may be created
      */
     static byte[] of(ArchiveEntry source, String name, String typed, ArchiveEntry there, boolean parents)
             throws CopyException {
         boolean slash = typed.endsWith("/");
         if (!there.isThere()) {
             if (slash && !source.isFolder()) {
-                throw new CopyException("there is no folder " + typed + ": make it first, or leave out the last /");
+                throw new CopyException("the directory " + typed + " does not exist: create it first, or omit the trailing /");
             }
             if (!there.again() && !parents) {
-                throw new CopyException("there is no folder that " + typed + " could be in: make it first");
+                throw new CopyException("the parent directory of " + typed + " does not exist: create it first");
             }
             return latin(trimmed(there));
         }
@@ -32,7 +32,7 @@ final class Place {
         }
         if (source.isFolder() || slash) {
             throw new CopyException(
-                    typed + " is no folder" + (source.isFolder() ? ": a folder cannot take the place of a file" : ""));
+                    typed + " is not a directory" + (source.isFolder() ? ": cannot overwrite a file with a directory" : ""));
         }
         return there.path();
     }
@@ -51,7 +51,7 @@ final class Place {
         return path.getBytes(StandardCharsets.ISO_8859_1);
     }
 
-    /** Its whole path without slashes at the end, a character for each byte. */
+    /** Returns the path without trailing slashes, with one character per byte. */
     private static String trimmed(ArchiveEntry there) {
         return new String(there.path(), StandardCharsets.ISO_8859_1).replaceAll("/+$", "");
     }

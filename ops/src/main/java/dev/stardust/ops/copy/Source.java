@@ -3,15 +3,18 @@ package dev.stardust.ops.copy;
 import dev.stardust.vm.agent.ArchiveRecord;
 import java.io.IOException;
 
-/** Where files come from: the first entry is what is copied, with the path "", and what is in a folder comes behind it. */
+/**
+ * The reading end of a copy. The first entry is the copied item itself, with an empty path; a directory's contents
+ * follow it.
+ */
 public interface Source extends AutoCloseable {
     /** The next record, up to {@link ArchiveRecord#END}. */
     ArchiveRecord next() throws IOException;
 
-    /** After the end: fails if not all of it came. */
+    /** Call after the END record. Fails if the source was incomplete. */
     default void finish() throws IOException {}
 
-    /** Has it end soon, whatever it waits for. */
+    /** Cancels the source, even if it is blocked. */
     default void stop() {}
 
     @Override

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
-/** What is in a tar stream, as what is in a folder. */
+/** A copy source that presents a tar stream as the contents of a directory. */
 public final class TarSource implements Source {
     private static final int PIECE_BYTES = 64 << 10;
     private static final int MODES = 07777;
@@ -21,10 +21,10 @@ public final class TarSource implements Source {
     private final TarArchiveInputStream tar;
     private final byte[] buffer = new byte[PIECE_BYTES];
 
-    /** Entries that are to come before the stream is read on. */
+    /** Records to return before reading more of the stream. */
     private final ArrayDeque<ArchiveRecord> ready = new ArrayDeque<>();
 
-    /** Those that what came last lies in; paths in ISO 8859-1. */
+    /** The directories that contain the last entry. Paths are in ISO 8859-1. */
     private final ArrayDeque<ArchiveEntry> folders = new ArrayDeque<>();
 
     private boolean inFile;
@@ -83,7 +83,7 @@ public final class TarSource implements Source {
     private void add(TarArchiveEntry entry) throws IOException {
         String path = inTree(entry.getName());
         if (path.isEmpty()) {
-            return; // The folder itself, which is there.
+            return; // The root directory is already open.
         }
         int mode = entry.getMode() & MODES;
         long seconds = entry.getLastModifiedTime().to(TimeUnit.SECONDS);
@@ -117,12 +117,12 @@ public final class TarSource implements Source {
                 .toRecord());
     }
 
-    /** A path from the folder on, each name with a slash before it. */
+    /** Normalizes a tar entry name to a path with a leading slash, and rejects "..". */
     private static String inTree(String name) throws IOException {
         StringBuilder path = new StringBuilder();
         for (String part : asBytes(name).split("/")) {
             if (part.equals("..")) {
-                throw new CopyException("the tar has " + name + ", which leads out of the folder");
+                throw new CopyException("the tar entry " + name + " points outside the target directory");
             }
             if (!part.isEmpty() && !part.equals(".")) {
                 path.append('/').append(part);
@@ -131,7 +131,7 @@ public final class TarSource implements Source {
         return path.toString();
     }
 
-    /** A name with a character for each of its bytes. Those of pax headers were decoded already. */
+    /** Returns the name with one character per byte. Names from pax headers arrive decoded and are encoded again. */
     private static String asBytes(String name) {
         boolean decoded = name.chars().anyMatch(c -> c > 0xff);
         if (!decoded) {

@@ -10,11 +10,11 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 
-/** A tar stream. Its names keep their bytes: in ISO 8859-1 each is a character. */
+/** Writes the entries of a copy as a tar stream. Names are handled as ISO 8859-1, which preserves every byte. */
 final class TarTarget {
     private static final int MODES = 07777;
 
-    /** What a file may have whose size said that it is empty, as those of /proc do. */
+    /** The limit for a file that reports a size of 0 but has content, like those in /proc. */
     private static final int MOST_UNTOLD_BYTES = 64 << 20;
 
     private final OutputStream out;
@@ -22,7 +22,7 @@ final class TarTarget {
     private TarArchiveEntry file;
     private long left;
 
-    /** Of a file that did not say how much there is. */
+    /** Buffers a file that reported a size of 0, because the tar header needs the real size. */
     private ByteArrayOutputStream untold;
 
     TarTarget(OutputStream out) {
@@ -86,11 +86,11 @@ final class TarTarget {
         return new String(name, StandardCharsets.ISO_8859_1);
     }
 
-    /** A file that has grown meanwhile is cut. */
+    /** A file that grew during the copy is truncated to its reported size. */
     private void data(byte[] bytes) throws IOException {
         if (untold != null) {
             if (untold.size() + bytes.length > MOST_UNTOLD_BYTES) {
-                throw new CopyException(file.getName() + " says it is empty and goes on and on");
+                throw new CopyException("cannot put " + file.getName() + " into a tar archive: it reports a size of 0 but has more than " + (MOST_UNTOLD_BYTES >> 20) + " MiB of data");
             }
             untold.writeBytes(bytes);
             return;

@@ -4,15 +4,15 @@ import dev.stardust.vm.agent.ArchiveEntry;
 import dev.stardust.vm.agent.ArchiveRecord;
 import java.io.IOException;
 
-/** Where files go. */
+/** The writing end of a copy. */
 public interface Target extends AutoCloseable {
-    /** What is there; null if files do not get paths of their own there, as in a stream. */
+    /** Returns the entry at the target path, or null if the target is a stream. */
     ArchiveEntry place() throws IOException;
 
     /** Takes the next record. */
     void put(ArchiveRecord record) throws IOException;
 
-    /** After {@link ArchiveRecord#END}, or without it to have all undone: waits until it is. */
+    /** Waits for the target to finish. If no {@link ArchiveRecord#END} was sent, the copy is rolled back. */
     void finish() throws IOException;
 
     @Override

@@ -1,2 +1,2 @@
-/** Files and folders on their way between this host, guests, and tar streams. */
+/** Implements {@code stardust cp}: copies files and directories between this machine, VMs and tar streams. */
 package dev.stardust.ops.copy;

@@ -18,29 +18,29 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Judges the demo by what the host and the guests show: processes and threads in {@code /proc}, what the guests wrote
- * to their serial ports, files and digests. Our own records are believed only where a claim is about what they say.
+ * Verifies the demo's claims against independent evidence: processes and threads in {@code /proc}, the guests' serial
+ * output, files and digests. The cluster's own records are used only for claims about those records.
  */
 public final class Checker {
     private static final int WATCH_MS = 4_000;
-    /** With two replicas of each chunk on three hosts each has a third of all bytes; the ring is not that even. */
+    /** Each of the three hosts should store a third of all bytes. The margin allows for uneven hashing. */
     private static final double MIN_SPREAD_SHARE = 0.2;
 
     private final Expectation expected;
     private final ApiClient api;
 
     /**
-     * A checker.
+     * Creates a checker.
      *
-     * @param expected what must be so
-     * @param api a node that lives, for the claims about what {@code ps} says
+     * @param expected the expected final state
+     * @param api a running node, for the claims about the output of {@code ps}
      */
     public Checker(Expectation expected, ApiClient api) {
         this.expected = expected;
         this.api = api;
     }
 
-    /** Looks at everything, which takes a few seconds, since guests are watched working. */
+    /** Checks all claims. This takes a few seconds, because it watches the guests' heartbeats. */
     public List<Claim> check() {
         Map<String, Heartbeat> before = heartbeats();
         sleep(WATCH_MS);
@@ -75,7 +75,7 @@ public final class Checker {
         return Claim.of("one node process runs on every host that was not killed", wrong, "counted in /proc");
     }
 
-    /** Judged by what was there before any host fetched the image for its guests: those copies tell nothing. */
+    /** Uses the sizes right after the import. Later, hosts also hold chunks that they fetched for their guests. */
     private Claim imageSpread() {
         Map<String, Long> now = segmentBytes(expected.nodes());
         Map<String, Long> atImport = expected.segmentBytesAtImport();
@@ -118,7 +118,7 @@ public final class Checker {
             }
         });
         return Claim.of(
-                "every VM that must run runs exactly once, on its host",
+                "every VM that should be running runs exactly once, on its host",
                 wrong,
                 expected.running().size() + " vCPU threads");
     }
@@ -129,10 +129,10 @@ public final class Checker {
             Heartbeat b = before.get(vm);
             Heartbeat a = after.get(vm);
             if (b == null || a == null || a.n() <= b.n()) {
-                wrong.add(vm + " gave no heartbeat in " + WATCH_MS / 1000 + " s");
+                wrong.add(vm + " sent no heartbeat in " + WATCH_MS / 1000 + " s");
             }
         }
-        return Claim.of("every running guest gives heartbeats", wrong, "watched for " + WATCH_MS / 1000 + " s");
+        return Claim.of("every running guest sends heartbeats", wrong, "watched for " + WATCH_MS / 1000 + " s");
     }
 
     private Claim checksRight(Map<String, Heartbeat> after) {
@@ -155,7 +155,7 @@ public final class Checker {
         return Claim.of(
                 "the guests' own checks of memory and disk find no error",
                 wrong,
-                blocks + " disk blocks read back right");
+                blocks + " disk blocks verified");
     }
 
     private Claim migratedGoesOn(Map<String, Heartbeat> after) {
@@ -173,7 +173,7 @@ public final class Checker {
             wrong.add("no heartbeat since the migration");
         }
         return Claim.of(
-                "the migrated guest went on counting: no heartbeat is missing or twice",
+                "the migrated guest kept counting: no heartbeat is missing or repeated",
                 wrong,
                 vm + ", " + all.size() + " heartbeats");
     }
@@ -182,12 +182,12 @@ public final class Checker {
         Heartbeat last = after.get(expected.migrated());
         List<String> wrong = new ArrayList<>();
         if (expected.diskCheckedBeforeMigration() == 0) {
-            wrong.add("it had written nothing before");
+            wrong.add("the guest had written nothing before the migration");
         }
         if (last == null || last.diskChecked() <= expected.diskCheckedBeforeMigration() || last.errors() > 0) {
-            wrong.add("it did not find what it wrote before (" + last + ")");
+            wrong.add("the guest could not verify its earlier writes (" + last + ")");
         }
-        return Claim.of("what the migrated guest wrote to its disk before is there after", wrong, String.valueOf(last));
+        return Claim.of("the migrated guest's disk writes survived the migration", wrong, String.valueOf(last));
     }
 
     private Claim sourceIsClean() {
@@ -202,7 +202,7 @@ public final class Checker {
         if (Files.exists(left)) {
             wrong.add(left + " is still there");
         }
-        return Claim.of("the source of the migration has no such VM any more", wrong, expected.migratedFrom());
+        return Claim.of("the migrated VM is gone from its source host", wrong, expected.migratedFrom());
     }
 
     private Claim guestsOutlivedTheirNode() {
@@ -213,14 +213,14 @@ public final class Checker {
                     .filter(h -> h.n() > n && h.n() <= atReturn)
                     .count();
             if (atReturn <= n || between != atReturn - n) {
-                wrong.add(vm + " stood still at heartbeat " + n);
+                wrong.add(vm + " stalled at heartbeat " + n);
             }
         });
         if (expected.heartbeatsBeforeNodeKill().isEmpty()) {
-            wrong.add("no VM was there");
+            wrong.add("the host had no VMs");
         }
         return Claim.of(
-                "guests went on while their node process was dead",
+                "guests kept running while their node process was dead",
                 wrong,
                 expected.heartbeatsBeforeNodeKill() + " -> " + expected.heartbeatsAtNodeReturn());
     }
@@ -236,7 +236,7 @@ public final class Checker {
                 wrong.add(vm + " is shown as " + ps.get(vm));
             }
         });
-        return Claim.of("the restarted node took its guests up again", wrong, expected.restarted());
+        return Claim.of("the restarted node reattached to its guests", wrong, expected.restarted());
     }
 
     private Claim lostAreGone() {
@@ -272,7 +272,7 @@ public final class Checker {
         try {
             api.get("/vms").forEach(vm -> byName.put(vm.path("name").asText(), vm));
         } catch (RuntimeException e) {
-            // The claims about ps then fail, which is what a cluster that does not answer deserves.
+            // If the cluster does not respond, the claims about ps should fail.
             return byName;
         }
         return byName;

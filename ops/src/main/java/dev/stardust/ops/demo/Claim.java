@@ -3,14 +3,14 @@ package dev.stardust.ops.demo;
 import java.util.List;
 
 /**
- * Something that the demo says is so, and what a look at the machine found.
+ * One statement that the demo makes, with the result of checking it.
  *
- * @param text the claim, for the user
+ * @param text the statement as shown to the user
  * @param ok whether it holds
- * @param detail what was seen
+ * @param detail the evidence
  */
 public record Claim(String text, boolean ok, String detail) {
-    /** A claim that holds if nothing is wrong, with what was seen; else with what is wrong. */
+    /** Creates a claim that holds if {@code wrong} is empty. Otherwise the problems replace {@code detail}. */
     static Claim of(String text, List<String> wrong, String detail) {
         return new Claim(text, wrong.isEmpty(), wrong.isEmpty() ? detail : String.join("; ", wrong));
     }

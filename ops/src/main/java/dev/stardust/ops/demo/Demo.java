@@ -26,9 +26,9 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * The main job, shown: Linux VMs on the portable hypervisor, one migrated while it serves; then three nodes on
- * this machine, six VMs by one deploy message, a live migration, a killed node process, a killed host; then a checker judges
- * each claim. Everything goes through the HTTP API that users have.
+ * Runs {@code stardust demo}. It first migrates a Linux VM on QEMU while the VM serves requests. It then deploys six
+ * test guests on three local nodes, migrates one, kills a node process and a whole host, and verifies each claim with
+ * {@link Checker}. All steps use the public HTTP API.
  */
 public final class Demo {
     private static final int NODES = 3;
@@ -55,12 +55,12 @@ public final class Demo {
     private Map<String, Long> segmentBytesAtImport = Map.of();
 
     /**
-     * A demo.
+     * Prepares the demo.
      *
-     * @param portBase first port
-     * @param folder where everything goes, or null for a new temp folder
-     * @param keep whether the cluster stays up at the end
-     * @param moves how often the Linux VM moves
+     * @param portBase the first port
+     * @param folder the directory for all files, or null for a new temporary directory
+     * @param keep whether to leave the cluster running at the end
+     * @param moves how many times the Linux VM is migrated
      */
     public Demo(int portBase, Path folder, boolean keep, int moves) throws IOException {
         this.moves = moves;
@@ -71,7 +71,7 @@ public final class Demo {
                 : Files.createDirectories(folder).toRealPath();
     }
 
-    /** Runs it all; 0 when every claim holds. */
+    /** Runs the demo. Returns 0 if every claim holds. */
     public int run() throws IOException, InterruptedException {
         Thread cleaner = new Thread(this::cleanUp, "demo-clean-up");
         Runtime.getRuntime().addShutdownHook(cleaner);
@@ -82,7 +82,7 @@ public final class Demo {
             cluster = new LocalCluster(folder);
             Expectation expected = show();
             expected.write(folder.resolve("expect.json"));
-            steps.begin("Checking every claim by looking at processes, threads, serial output and digests");
+            steps.begin("Verifying every claim against processes, threads, serial output and digests");
             claims.addAll(new Checker(expected, cluster.client(cluster.member(expected.restarted()))).check());
             ok = judge(claims);
         } finally {
@@ -97,7 +97,7 @@ public final class Demo {
     private List<Claim> showLinux() throws IOException, InterruptedException {
         Optional<String> impossible = LinuxPart.impossible();
         if (impossible.isPresent()) {
-            out.println("Linux VMs are not shown: " + impossible.get());
+            out.println("Skipping the Linux VMs: " + impossible.get());
             return List.of();
         }
         linux = new LinuxPart(folder.resolve("linux"));
@@ -105,7 +105,7 @@ public final class Demo {
     }
 
     private Expectation show() throws IOException, InterruptedException {
-        steps.begin("Starting three nodes: one cluster, three registry voters, one chunk ring with two replicas");
+        steps.begin("Starting three nodes: one cluster with three Raft voters and two replicas of each chunk");
         for (int n = 1; n <= NODES; n++) {
             cluster.add(n, portBase);
         }
@@ -116,11 +116,10 @@ public final class Demo {
                     + host.path("role").asText() + "  " + host.path("address").asText());
         }
 
-        steps.begin("Making a Debian root filesystem, 288 MiB of ext4"
-                + (Files.exists(IMAGE.cached()) ? " (cached)" : " (mmdebstrap, cached for the next time)"));
+        steps.begin("Building a Debian root filesystem, 288 MiB of ext4" + (Files.exists(IMAGE.cached()) ? " (cached)" : " (mmdebstrap, cached for the next time)"));
         Path image = api.get("/node").at("/hypervisors/kvm/usable").asBoolean() ? IMAGE.make() : sampleOf(IMAGE.make());
 
-        steps.begin("Importing it into the chunk store: chunked, deduplicated, compressed, spread over the ring");
+        steps.begin("Importing it into the chunk store: chunked, deduplicated, compressed and distributed over" + " the hosts");
         JsonNode imported = Jobs.await(
                 api, api.post("/images", Map.of("name", "debian", "path", image.toString())), "import", state -> {});
         steps.say(String.format(
@@ -132,7 +131,7 @@ public final class Demo {
                 imported.path("sha256").asText()));
         segmentBytesAtImport = Checker.segmentBytes(dataFolders());
 
-        steps.begin("Deploying " + DEPLOYMENT + ": six VMs of our small test guest, which checks itself");
+        steps.begin("Deploying " + DEPLOYMENT + ": six VMs with the small, self-checking test guest");
         String yaml = Files.readString(Installation.home().resolve(DEPLOYMENT));
         Jobs.await(
                 api,
@@ -141,19 +140,13 @@ public final class Demo {
                 "deploy",
                 state -> {});
         Map<String, String> placed = placements(api);
-        steps.say("waiting until every guest has read its whole disk and works");
+        steps.say("waiting until every guest has read its whole disk and started its workload");
         placed.forEach((vm, host) -> LocalCluster.await(
-                vm + " works and has checked its disk",
+                vm + " is running and has checked its disk",
                 GUEST_TIMEOUT_MS,
                 () -> log(host, vm).last().map(h -> h.diskChecked() > 0).orElse(false)));
         printPs(api);
-        steps.say("they run on "
-                + String.join(
-                        ", ",
-                        vms(api).values().stream()
-                                .map(vm -> vm.path("hypervisor").asText())
-                                .collect(Collectors.toCollection(TreeSet::new)))
-                + ": what is measured here was measured with that");
+        steps.say("hypervisor used for these VMs and the figures below: " + String.join(", ", vms(api).values().stream().map(vm -> vm.path("hypervisor").asText()).collect(Collectors.toCollection(TreeSet::new))));
 
         String moved = placed.keySet().iterator().next();
         steps.begin("Following " + moved + " for two seconds, as 'stardust logs -f' does");
@@ -165,11 +158,11 @@ public final class Demo {
                 .filter(n -> !n.equals(from))
                 .findFirst()
                 .orElseThrow();
-        steps.begin("Migrating " + moved + " from " + from + " to " + to + " while it works");
+        steps.begin("Migrating " + moved + " from " + from + " to " + to + " while it runs");
         Heartbeat before = log(from, moved).last().orElseThrow();
         migrate(api, moved, to);
         LocalCluster.await(
-                moved + " gives heartbeats on " + to,
+                moved + " sends heartbeats on " + to,
                 GUEST_TIMEOUT_MS,
                 () -> log(to, moved).last().map(h -> h.n() >= before.n() + 2).orElse(false));
         long gapUs = log(to, moved).heartbeats().stream()
@@ -181,7 +174,7 @@ public final class Demo {
 
         Map<String, String> now = placements(api);
         String restarted = to;
-        steps.begin("kill -9 of the node process of " + restarted + ": its guests go on, the node takes them up again");
+        steps.begin("kill -9 of the node process of " + restarted + ": its guests keep running, and the restarted node reattaches to them");
         Member victim = cluster.member(restarted);
         ApiClient other = cluster.client(cluster.member(from));
         LocalCluster.killNode(victim);
@@ -279,7 +272,7 @@ public final class Demo {
         });
         steps.say(String.format(
                 Locale.ROOT,
-                "in all %d ms, %s sent",
+                "%d ms in total, %s sent",
                 result.path("totalMs").asLong(),
                 Units.bytes(result.path("bytes").asLong())));
     }
@@ -310,7 +303,7 @@ public final class Demo {
         return GuestLog.read(cluster.member(host).serialLog(vm));
     }
 
-    /** Shows the last lines of a VM's serial output and those that come while we look on. */
+    /** Prints the last lines of a VM's serial output, then follows it for two seconds. */
     private void followLog(ApiClient api, String vm) throws InterruptedException {
         StringBuilder unshown = new StringBuilder();
         long offset = readLog(api, vm, 0, unshown);
@@ -352,12 +345,12 @@ public final class Demo {
     }
 
     private void tellHowToGoOn() {
-        out.println("\nThe cluster with the test guests is kept. Look at it with:");
+        out.println("\nThe cluster with the test guests is still running. To inspect it:");
         Member member = cluster.members().get(0);
         out.println("  export STARDUST_NODE=" + member.address() + ":" + member.portBase() + " STARDUST_TOKEN_FILE="
                 + cluster.tokenFile());
         out.println("  ./stardust ps");
-        out.println("and end it with: pkill -f " + folder + " && rm -r " + folder);
+        out.println("To stop and delete it: pkill -f " + folder + " && rm -r " + folder);
     }
 
     private void cleanUp() {

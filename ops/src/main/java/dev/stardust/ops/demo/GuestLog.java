@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** What our test guest wrote to its serial port, read from the file itself. */
+/** Parses the serial output of Stardust's test guest: heartbeats, disk digest and errors. */
 public final class GuestLog {
     private final List<String> lines;
 
@@ -18,7 +18,7 @@ public final class GuestLog {
         this.lines = lines;
     }
 
-    /** The log in a file; empty when there is none. A last line without its end is left out. */
+    /** Reads a log file. A missing file is an empty log, and an unterminated last line is ignored. */
     public static GuestLog read(Path file) {
         try {
             return Files.exists(file)
@@ -71,7 +71,7 @@ public final class GuestLog {
         return all.isEmpty() ? Optional.empty() : Optional.of(all.get(all.size() - 1));
     }
 
-    /** The SHA-256 that the guest made of its disk, in hex. */
+    /** The SHA-256 that the guest computed of its disk, in hex. */
     public Optional<String> diskSha256() {
         return lines.stream()
                 .filter(l -> l.startsWith("disk sha256="))
@@ -79,14 +79,14 @@ public final class GuestLog {
                 .findFirst();
     }
 
-    /** Lines in which the guest complains. */
+    /** The error and panic lines. */
     public List<String> complaints() {
         return lines.stream()
                 .filter(l -> l.startsWith("error") || l.startsWith("panic"))
                 .toList();
     }
 
-    /** Whether the guest is past its start. */
+    /** Whether the guest has finished starting. */
     public boolean ready() {
         return lines.contains("ready");
     }

@@ -6,11 +6,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The thread that runs a VM's first vCPU, as the kernel shows it: one of a worker on KVM, else one of a QEMU.
+ * The host thread that runs a VM's first vCPU, found in {@code /proc}. It belongs to a Stardust worker or to a QEMU
+ * process.
  *
- * @param pid its process
- * @param tid the thread
- * @param qemu whether the process is a QEMU
+ * @param pid the process id
+ * @param tid the thread id
+ * @param qemu whether the process is QEMU
  */
 public record GuestThread(int pid, int tid, boolean qemu) {
     /** {@code comm} of proc(5) holds 15 bytes. */
@@ -18,7 +19,7 @@ public record GuestThread(int pid, int tid, boolean qemu) {
 
     private static final String OF_QEMU = "CPU 0/";
 
-    /** Those of a VM on the host with that data folder, also where the vCPU stands still. */
+    /** Finds the threads of a VM on the host with this data directory, including those of a paused VM. */
     public static List<GuestThread> of(Path data, String vm) {
         String wanted = "vcpu0-" + vm;
         String comm = wanted.substring(0, Math.min(COMM_LENGTH, wanted.length()));

@@ -16,11 +16,11 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The demo's Linux VMs: three nodes, a bridge and a client in a network namespace that has no name and ends with the last
- * process in it, whatever ends that. A process of its own, since a process is in one namespace.
+ * Launches the Linux part of the demo, {@link LinuxShow}, as a child process in a new network namespace. The namespace
+ * is anonymous, so the kernel removes it when its last process exits.
  */
 final class LinuxPart implements AutoCloseable {
-    /** Steps that {@link LinuxShow} tells. */
+    /** The number of steps that {@link LinuxShow} prints. */
     static final int STEPS = 4;
 
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -31,25 +31,25 @@ final class LinuxPart implements AutoCloseable {
     private Process show;
 
     /**
-     * What was shown.
+     * The result that the child process writes.
      *
-     * @param claims what is claimed of it
+     * @param claims the checked claims
      */
     record Shown(List<Claim> claims) {}
 
-    /** One that keeps its files in {@code folder}, which need not exist. */
+    /** @param folder the directory for its files, which need not exist */
     LinuxPart(Path folder) {
         this.folder = folder;
     }
 
     /**
-     * Shows it.
+     * Runs the Linux part.
      *
-     * @param portBase first port of its nodes, in their own namespace
-     * @param firstStep number of its first step
-     * @param steps how many steps the whole demo has
-     * @param moves how often the VM moves
-     * @throws IOException if it came to no end
+     * @param portBase the first port of its nodes, inside the namespace
+     * @param firstStep the number of its first step
+     * @param steps the number of steps in the whole demo
+     * @param moves how many times the VM is migrated
+     * @throws IOException if the child process fails
      */
     Shown run(int portBase, int firstStep, int steps, int moves) throws IOException, InterruptedException {
         Files.createDirectories(folder);
@@ -74,29 +74,29 @@ final class LinuxPart implements AutoCloseable {
             }
             int code = show.waitFor();
             if (code != 0 || !Files.exists(shown)) {
-                throw new IOException("the part with Linux VMs ended with code " + code);
+                throw new IOException("the Linux part of the demo exited with code " + code);
             }
             return JSON.readValue(shown.toFile(), Shown.class);
         }
     }
 
-    /** Why this machine cannot show it to this user, or nothing. */
+    /** Returns the reason why this user cannot run the Linux part on this machine, if any. */
     static Optional<String> impossible() {
         if (!Files.isWritable(Path.of("/dev/net/tun"))) {
             return Optional.of(
-                    "/dev/net/tun may not be opened by this user, or is not there: modprobe tun, or be root");
+                    "/dev/net/tun is missing or not writable by this user: run 'modprobe tun', or run the demo" + " as root");
         }
         List<String> command = new ArrayList<>(namespace());
         command.add("true");
         try {
-            Tool.run("util-linux", "to make a network namespace, which this user may not: be root", command);
+            Tool.run("util-linux", "to create a network namespace (if this user is not allowed to, run the demo as root)", command);
             return Optional.empty();
         } catch (IOException e) {
             return Optional.of(e.getMessage());
         }
     }
 
-    /** Who is not root is so in a namespace of users of its own, if the kernel lets everybody make one. */
+    /** A non-root user also needs a user namespace, which the kernel may not allow. */
     private static List<String> namespace() {
         return System.getProperty("user.name").equals("root")
                 ? List.of("unshare", "--net")
@@ -119,7 +119,7 @@ final class LinuxPart implements AutoCloseable {
         JSON.writeValue(file.toFile(), shown);
     }
 
-    /** Ends it, wherever it is; it cleans up behind itself. */
+    /** Terminates the child process, which cleans up after itself. */
     @Override
     public synchronized void close() {
         if (show != null && show.isAlive()) {

@@ -19,9 +19,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Six Linux VMs on three nodes beside two of the test guest. One of the six serves pages on a bridge and
- * checks its disk while it is migrated twenty times.
- * All of it, the client too, is in the network namespace that this process was started in, which must be its own.
+ * The Linux part of the demo: runs six Linux VMs and two test guests on three nodes. One Linux VM serves pages on a
+ * bridge and checks its disk while it is migrated repeatedly. This process must be started in its own network
+ * namespace.
  */
 public final class LinuxShow {
     private static final int NODES = 3;
@@ -34,7 +34,10 @@ public final class LinuxShow {
     private static final String BRIDGE = "br0";
     private static final String BRIDGE_ADDRESS = "10.71.0.1/24";
 
-    /** One of its own: else the bridge has that of some port, and the guests' gateway another with each that comes or goes. */
+    /**
+     * A fixed address. Otherwise the bridge takes a port's address, and the guests' gateway changes as ports come and
+     * go.
+     */
     private static final String BRIDGE_MAC = "02:53:44:00:00:47";
 
     private static final String NATIVE_NAME = "native-";
@@ -43,7 +46,7 @@ public final class LinuxShow {
     private static final String PAGE_LINE = "a page of a Linux VM\n";
     private static final int PAGE_BYTES = 8192;
 
-    /** So many records the guest writes before it has read one back. */
+    /** The number of records that the guest writes before it reads the first one back. */
     private static final int RECORDS_UNREAD = 7;
 
     private final Steps steps;
@@ -55,7 +58,7 @@ public final class LinuxShow {
     private Check before = new Check(0, 0);
     private Check after = before;
 
-    /** What the guest's own check found: records that it wrote, and how many it read back wrong. */
+    /** The guest's disk check: how many records it wrote, and how many it read back incorrectly. */
     private record Check(long records, long wrong) {
         static Check ask() throws IOException {
             String[] words = Visitor.get(SERVER_ADDRESS, "/check").strip().split(" ");
@@ -73,12 +76,15 @@ public final class LinuxShow {
         api = cluster.client(cluster.members().get(0));
     }
 
-    /** Arguments: folder, first port, number of the first step, of all steps, kernel package, image, file for what was shown, moves. */
+    /**
+     * Arguments: directory, first port, first step number, total steps, kernel package, image, result file, number of
+     * migrations.
+     */
     public static void main(String[] args) throws IOException {
         Steps steps = new Steps(System.out, Integer.parseInt(args[3]), Integer.parseInt(args[2]));
         LinuxShow show = new LinuxShow(Path.of(args[0]), Integer.parseInt(args[1]), steps, Integer.parseInt(args[7]));
         Runtime.getRuntime().addShutdownHook(new Thread(show.cluster::close, "clean-up"));
-        // A demo that was killed cannot end this one.
+        // Exit with the parent, which cannot stop this process if it is killed.
         ProcessHandle.current().parent().ifPresent(demo -> {
             var unused = demo.onExit().thenRun(() -> System.exit(1));
         });
@@ -114,7 +120,7 @@ public final class LinuxShow {
     }
 
     private void importImage(Path kernel, Path image) {
-        steps.begin("Importing Debian's kernel for virtual machines and an image of busybox");
+        steps.begin("Importing Debian's cloud kernel and a BusyBox image");
         Jobs.await(api, api.post("/kernels", Map.of("path", kernel.toString(), "name", "debian-cloud")), "", s -> {});
         Map<String, Object> boot = Map.of(
                 "mode", "wanted",
@@ -141,7 +147,7 @@ public final class LinuxShow {
         LocalCluster.await("six Linux VMs are ready", GUEST_TIMEOUT_MS, () -> ready().size() == VMS);
         steps.say(String.format(Locale.ROOT, "all six are ready after %.1f s", (System.nanoTime() - startedNs) / 1e9));
         LocalCluster.await(
-                "native guests run", GUEST_TIMEOUT_MS, () -> natives().size() == NATIVE);
+                "the test guests are running", GUEST_TIMEOUT_MS, () -> natives().size() == NATIVE);
         for (JsonNode vm : api.get("/vms")) {
             steps.say(String.format(
                     Locale.ROOT,
@@ -189,7 +195,7 @@ public final class LinuxShow {
                 gapsMs[move] = visitor.takeLongestGapMs();
                 steps.say(String.format(
                         Locale.ROOT,
-                        "%2d to %s: %5d ms, %9s sent; longest time without an answer %4.0f ms",
+                        "%2d to %s: %5d ms, %9s sent; longest gap between responses %4.0f ms",
                         move + 1,
                         to,
                         result.path("totalMs").asLong(),
@@ -201,7 +207,7 @@ public final class LinuxShow {
         failures = visitor.failures();
         double totalS = (System.nanoTime() - startedNs) / 1e9;
         Check atEnd = Check.ask();
-        // Until each record that was written on the way has been read back.
+        // Wait until every record written during the migrations has been read back.
         LocalCluster.await(SERVER + " checks what it wrote", GUEST_TIMEOUT_MS, () -> {
             try {
                 after = Check.ask();
@@ -213,7 +219,7 @@ public final class LinuxShow {
         Arrays.sort(gapsMs);
         steps.say(String.format(
                 Locale.ROOT,
-                "%d moves in %.0f s, %d requests answered; without an answer %.0f ms in the middle, %.0f ms at worst",
+                "%d migrations in %.0f s, %d requests answered; longest gap per migration: median %.0f ms," + " maximum %.0f ms",
                 moves,
                 totalS,
                 answered,
@@ -226,7 +232,7 @@ public final class LinuxShow {
         Map<String, String> placed = ready();
         List<String> wrong = new ArrayList<>();
         if (placed.size() != VMS) {
-            wrong.add("ready are " + placed.keySet());
+            wrong.add("only these VMs are ready: " + placed.keySet());
         }
         placed.forEach((vm, host) -> {
             for (Member member : cluster.members()) {
@@ -245,12 +251,12 @@ public final class LinuxShow {
             unread.add(after.wrong() + " records were wrong");
         }
         if (after.records() <= before.records()) {
-            unread.add("it wrote nothing on the way");
+            unread.add("the VM wrote nothing during the migrations");
         }
         List<String> natives = natives();
         return List.of(
                 Claim.of(
-                        "six Linux VMs are ready, each with one process, on its host alone",
+                        "six Linux VMs are ready, each with one process, and only on its own host",
                         wrong,
                         "counted in /proc after " + moves + " migrations"),
                 Claim.of(
@@ -258,12 +264,12 @@ public final class LinuxShow {
                         failures.isEmpty() && answered == 0 ? List.of("none was answered") : failures,
                         answered + " requests, each over a new connection"),
                 Claim.of(
-                        "the migrating Linux VM read back right what it wrote to its disk on the way",
+                        "the migrating Linux VM read back all its disk writes correctly",
                         unread,
                         (after.records() - before.records()) + " records"),
                 Claim.of(
-                        "two native guests run beside them",
-                        natives.size() == NATIVE ? List.of() : List.of("there run " + natives),
+                        "two test guests run alongside the Linux VMs",
+                        natives.size() == NATIVE ? List.of() : List.of("running: " + natives),
                         String.join(", ", natives)));
     }
 
@@ -273,7 +279,7 @@ public final class LinuxShow {
         return names.get((names.indexOf(now) + 1) % NODES);
     }
 
-    /** Where each VM is whose agent answers. */
+    /** Returns the host of each VM whose guest agent is ready. */
     private Map<String, String> ready() {
         Map<String, String> ready = new TreeMap<>();
         for (JsonNode vm : api.get("/vms")) {

@@ -24,11 +24,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 
-/** Nodes as real processes on this machine: own ports, data and Aeron folders. Used by the demo and the chaos tests. */
+/**
+ * A cluster of real node processes on this machine, each with its own ports and data directory. Used by the demo and
+ * the chaos tests.
+ */
 public final class LocalCluster implements AutoCloseable {
     private static final int PORTS_PER_NODE = 10;
 
-    /** Below what the kernel gives to connections, 32,768 and up. */
+    /** Below the kernel's ephemeral port range, which starts at 32768. */
     private static final int FIRST_PORT_BASE = 17_700;
 
     private static final int PORT_BASE_STEP = 100;
@@ -46,23 +49,23 @@ public final class LocalCluster implements AutoCloseable {
      * A node of the cluster.
      *
      * @param name the host's name
-     * @param address where its ports are
+     * @param address the address that it listens on
      * @param portBase its first port
-     * @param data its data folder
-     * @param wrap puts a command line around the node's, for example a network namespace
+     * @param data its data directory
+     * @param wrap wraps the node's command line, for example to enter a network namespace
      */
     public record Member(String name, String address, int portBase, Path data, UnaryOperator<List<String>> wrap) {
-        /** Where its guests' serial output is. */
+        /** The file with a VM's serial output. */
         public Path serialLog(String vm) {
             return vmFolder(vm).resolve("serial.log");
         }
 
-        /** Where it keeps a VM. */
+        /** The directory of a VM on this node. */
         public Path vmFolder(String vm) {
             return DataLayout.vms(data).resolve(vm);
         }
 
-        /** There once a guest that came by a migration was about to run. */
+        /** The marker file that is created just before an incoming migrated guest resumes. */
         public Path startedMark(String vm) {
             return DataLayout.records(data).resolve(vm).resolve("started");
         }
@@ -70,11 +73,11 @@ public final class LocalCluster implements AutoCloseable {
 
     /** A cluster whose nodes will live below {@code folder}, which must exist. */
     public LocalCluster(Path folder) throws IOException {
-        // These hosts and their emulated guests share a few processors: a pause may take longer than elsewhere.
+        // These hosts and their emulated guests share a few CPUs, so allow a longer migration downtime.
         this(folder, List.of("--memory-mib", "4096", "--downtime-limit-ms", "8000"));
     }
 
-    /** The same with other options for its nodes. */
+    /** Creates a cluster whose nodes are started with these options. */
     public LocalCluster(Path folder, List<String> options) throws IOException {
         this.options = List.copyOf(options);
         this.folder = folder.toRealPath();
@@ -82,7 +85,7 @@ public final class LocalCluster implements AutoCloseable {
         this.token = TokenFile.loadOrCreate(tokenFile);
     }
 
-    /** The folder that holds all of it. */
+    /** The directory with all the cluster's files. */
     public Path folder() {
         return folder;
     }
@@ -137,7 +140,7 @@ public final class LocalCluster implements AutoCloseable {
         words.addAll(options);
         ProcessBuilder node = NodeProcess.builder(words);
         List<String> command = new ArrayList<>(member.wrap().apply(node.command()));
-        // A session of its own, as a service has: the kernel shares the processors out by sessions, and each worker is
+        // Give the node its own session, like a service. The kernel divides CPU time by session, and each worker has
         // one.
         command.add(0, "setsid");
         node.command(command);
@@ -191,22 +194,22 @@ public final class LocalCluster implements AutoCloseable {
         });
     }
 
-    /** Node processes of a member, by what the kernel says. */
+    /** Finds a member's node processes in {@code /proc}. */
     public static List<ProcessTable.Found> nodeProcesses(Member member) {
         return ProcessTable.of(NODE_MAIN, member.data());
     }
 
-    /** Worker processes of a member, by what the kernel says. */
+    /** Finds a member's worker processes in {@code /proc}. */
     public static List<ProcessTable.Found> workerProcesses(Member member) {
         return ProcessTable.of(WORKER_MAIN, member.data());
     }
 
-    /** Kills a node's process alone with SIGKILL: its workers live on. */
+    /** Kills only the node process with SIGKILL. Its workers keep running. */
     public static void killNode(Member member) {
         kill(nodeProcesses(member));
     }
 
-    /** Kills a whole host with SIGKILL: node process and workers, the node first as a power cut would not wait. */
+    /** Simulates a power cut: kills the node process and then its workers with SIGKILL. */
     public static void killHost(Member member) {
         kill(nodeProcesses(member));
         kill(workerProcesses(member));
@@ -248,12 +251,14 @@ public final class LocalCluster implements AutoCloseable {
             }
         } while (System.nanoTime() < end);
         throw new IllegalStateException(
-                "waited " + timeoutMs / 1000 + " s in vain: " + what
-                        + (last == null ? "" : " (" + last.getMessage() + ")"),
+                "timed out after " + timeoutMs / 1000 + " s waiting until: " + what + (last == null ? "" : " (" + last.getMessage() + ")"),
                 last);
     }
 
-    /** A port base from which all ports of {@code nodes} nodes are free right now; others look for some, too. */
+    /**
+     * Returns a port base at which all ports of {@code nodes} nodes are free now. The search starts at random to avoid
+     * races.
+     */
     public static int freePortBase(int nodes) {
         int first = ThreadLocalRandom.current().nextInt(PORT_BASES);
         for (int n = 0; n < PORT_BASES; n++) {
@@ -262,7 +267,7 @@ public final class LocalCluster implements AutoCloseable {
                 return base;
             }
         }
-        throw new IllegalStateException("no free ports from " + FIRST_PORT_BASE + " on");
+        throw new IllegalStateException("no free ports at or above " + FIRST_PORT_BASE);
     }
 
     private static boolean free(int base, int nodes) {
@@ -282,7 +287,7 @@ public final class LocalCluster implements AutoCloseable {
         return true;
     }
 
-    /** Ends every node and worker of this cluster. Files stay. */
+    /** Kills every node and worker of this cluster. The files are kept. */
     @Override
     public void close() {
         members.forEach(LocalCluster::killHost);
@@ -295,7 +300,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    /** Deletes a folder with all in it, as clean-ups want it: no checked exception. */
+    /** Deletes a directory tree without a checked exception, for use in clean-up code. */
     public static void deleteTree(Path folder) {
         try {
             FileTree.delete(folder);

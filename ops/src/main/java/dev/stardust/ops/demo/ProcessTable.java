@@ -10,7 +10,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What {@code /proc} says of our processes: the checker believes this and not our own records. */
+/**
+ * Reads Stardust's processes and threads from {@code /proc}, as evidence that does not depend on the cluster's own
+ * records.
+ */
 public final class ProcessTable {
     private static final Path PROC = Path.of("/proc");
 
@@ -61,7 +64,7 @@ public final class ProcessTable {
             return Files.readString(process.resolve("comm")).startsWith(program)
                     && Files.readSymbolicLink(process.resolve("cwd")).equals(folder);
         } catch (IOException e) {
-            // It ended while we looked, or is another user's.
+            // The process has just exited, or belongs to another user.
             return false;
         }
     }
@@ -76,7 +79,7 @@ public final class ProcessTable {
                         Files.readString(task.resolve("comm")).strip());
             }
         } catch (IOException e) {
-            // The process or one of its threads ended while we looked; what was seen is what there is.
+            // The process or one of its threads has just exited.
             return names;
         }
         return names;

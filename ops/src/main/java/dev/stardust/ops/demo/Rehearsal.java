@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * Goes once through what users do, on two nodes of its own, while the JVMs note which classes that takes: the first
- * node's and its worker's archives are written when they end, this process's own when it does.
+ * The training run for the JVM class data archives (AppCDS) that speed up start-up. It runs common commands on two
+ * temporary nodes. The CLI, the first node and its worker each write their archive on exit.
  */
 public final class Rehearsal {
     private static final int START_TIMEOUT_MS = 120_000;
@@ -37,7 +37,7 @@ public final class Rehearsal {
         second = cluster.add(2, portBase);
     }
 
-    /** Argument: the folder that the archives go to. */
+    /** Argument: the directory for the archives. */
     public static void main(String[] args) throws IOException {
         Path folder = Files.createTempDirectory("stardust-rehearsal-");
         Rehearsal rehearsal = new Rehearsal(folder, Path.of(args[0]).toAbsolutePath());
@@ -141,13 +141,13 @@ public final class Rehearsal {
         stardust("run", file, "--name", "c", "--host", "node-2");
         stardust("clone", "a-1", "--name", "d", "--host", "node-1");
         stardust("rm", "--force", "c", "d");
-        // The test guest has no agent, but the way to that answer is most of what a command takes.
+        // These fail because the test guest has no agent, but they load most of the classes that they need.
         Main.run(toFirst("exec", "a", "true"));
         Main.runTyped(toFirst("run", "--rm", "image", "true"));
     }
 
     private static void works(String vm, Member host) {
-        LocalCluster.await(vm + " works on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
+        LocalCluster.await(vm + " is running on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
                 .last()
                 .map(beat -> beat.diskChecked() > 0)
                 .orElse(false));
@@ -159,7 +159,7 @@ public final class Rehearsal {
 
     private String[] toFirst(String... words) {
         List<String> args = new ArrayList<>(List.of(words));
-        // What follows a guest's command is that one's.
+        // Options after the guest command would be passed to that command.
         args.addAll(
                 words[0].equals("exec") || words[0].equals("run") ? 1 : words.length,
                 List.of(
@@ -170,15 +170,15 @@ public final class Rehearsal {
         return args.toArray(String[]::new);
     }
 
-    /** Runs a command that needs no node. */
+    /** Runs a command in this process and fails unless it succeeds. */
     private static void here(String... words) {
         int code = Main.run(words);
         if (code != 0) {
-            throw new IllegalStateException("stardust " + String.join(" ", words) + " ended with code " + code);
+            throw new IllegalStateException("stardust " + String.join(" ", words) + " exited with code " + code);
         }
     }
 
-    /** By SIGTERM: a JVM that is killed writes nothing. The node goes first, so that it starts no other worker. */
+    /** Uses SIGTERM, because a killed JVM writes no archive. The node stops first, so that it starts no new worker. */
     private void end() {
         for (List<ProcessTable.Found> processes :
                 List.of(LocalCluster.nodeProcesses(first), LocalCluster.workerProcesses(first))) {

@@ -3,14 +3,14 @@ package dev.stardust.ops.demo;
 import java.io.PrintStream;
 import java.util.Locale;
 
-/** Tells what the demo does, a numbered line a step with the time it took. */
+/** Prints the demo's numbered steps and the time that each took. */
 final class Steps {
     private final PrintStream out;
     private final int total;
     private int number;
     private long startedNs;
 
-    /** Steps of {@code total}, of which the next is number {@code first}. */
+    /** The next step gets the number {@code first} out of {@code total}. */
     Steps(PrintStream out, int total, int first) {
         this.out = out;
         this.total = total;

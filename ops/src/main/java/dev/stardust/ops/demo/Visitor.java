@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Asks a web server for a page every 20 ms, over a new connection each time, until it is closed. TCP may send again what
- * was lost; an answer that does not come, or is not the page, counts as failed.
+ * An HTTP client that requests a page every 20 ms over a new connection until it is closed. A missing or wrong response
+ * counts as a failure; TCP retransmissions do not.
  */
 final class Visitor implements AutoCloseable {
     private static final int PERIOD_MS = 20;
@@ -35,7 +35,7 @@ final class Visitor implements AutoCloseable {
         thread.start();
     }
 
-    /** The body of the answer to one request. */
+    /** Sends one request and returns the response body. */
     static String get(InetSocketAddress server, String path) throws IOException {
         try (Socket socket = new Socket()) {
             socket.setSoTimeout(TIMEOUT_MS);
@@ -45,7 +45,7 @@ final class Visitor implements AutoCloseable {
             int body = answer.indexOf("\r\n\r\n");
             if (body < 0 || !answer.matches("(?s)HTTP/1\\.[01] 200 .*")) {
                 throw new IOException(
-                        path + " is answered by: " + answer.lines().findFirst().orElse("nothing"));
+                        "unexpected response for " + path + ": " + answer.lines().findFirst().orElse("nothing"));
             }
             return answer.substring(body + 4);
         }
@@ -58,7 +58,7 @@ final class Visitor implements AutoCloseable {
             try {
                 String body = get(server, path);
                 if (!body.equals(page)) {
-                    failure = "a page of " + body.length() + " bytes that is not the right one";
+                    failure = "received a wrong page of " + body.length() + " bytes";
                 }
             } catch (IOException e) {
                 failure = e.toString();
@@ -93,19 +93,19 @@ final class Visitor implements AutoCloseable {
         return answered;
     }
 
-    /** Of requests that were not answered, or wrongly: why. */
+    /** Describes each failed request. */
     synchronized List<String> failures() {
         return List.copyOf(failures);
     }
 
-    /** The longest time between two right answers since this was last asked, in milliseconds. */
+    /** Returns the longest gap between two correct responses since the last call, in milliseconds. */
     synchronized double takeLongestGapMs() {
         double gapMs = longestGapNs / 1e6;
         longestGapNs = 0;
         return gapMs;
     }
 
-    /** Ends after the request that is under way. */
+    /** Stops after the current request. */
     @Override
     public void close() {
         closed = true;

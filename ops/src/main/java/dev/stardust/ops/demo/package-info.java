@@ -1,2 +1,2 @@
-/** The demonstration, and the checker that judges it. */
+/** The self-checking {@code stardust demo}, and the local multi-process cluster that the demo and the tests share. */
 package dev.stardust.ops.demo;

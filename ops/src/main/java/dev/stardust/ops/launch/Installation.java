@@ -10,14 +10,14 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * Where the program lies. Its JVMs start on one class path and with class archives (AppCDS) that were made for exactly
- * that class path; where an archive is missing or does not fit they only start slower.
+ * Locates the Stardust installation: its home directory, class path and class data archives (AppCDS). The archives
+ * speed up JVM start and match only that class path. If one is missing or outdated, the JVM just starts more slowly.
  */
 public final class Installation {
     private static final String HOME = "stardust.home";
     private static final String ARCHIVES_TO_WRITE = "stardust.archives.write";
 
-    /** The kinds of JVM; each loads other classes and so has an archive of its own. */
+    /** The kinds of Stardust JVM. Each loads different classes and has its own archive. */
     public enum Jvm {
         CLI,
         NODE,
@@ -26,7 +26,7 @@ public final class Installation {
 
     private Installation() {}
 
-    /** The project's folder, or the folder that this process runs in when nobody said. */
+    /** Returns the {@code stardust.home} directory, by default the working directory. */
     public static Path home() {
         return Path.of(System.getProperty(HOME, ".")).normalize();
     }
@@ -43,7 +43,7 @@ public final class Installation {
         }
     }
 
-    /** Flags with which a JVM uses its archive, or writes it when it ends and this process was told so. */
+    /** Returns the JVM flags for using the archive, or for writing it if this process was started to write archives. */
     public static List<String> archiveOptions(Jvm jvm) {
         String write = System.getProperty(ARCHIVES_TO_WRITE);
         if (write != null) {
@@ -63,8 +63,8 @@ public final class Installation {
     }
 
     /**
-     * Flags with which a JVM, and all that it starts, writes into {@code folder} its archive when it ends, and meanwhile
-     * the list of its classes, from which archives for other class paths are made.
+     * Returns the flags that make a JVM and its children write their archives into {@code folder} on exit. They also
+     * write a class list, from which archives for other class paths are built.
      */
     public static List<String> writingArchives(Path folder, Jvm jvm) {
         return List.of(
@@ -84,7 +84,7 @@ public final class Installation {
                 .toList();
     }
 
-    /** Flags that tell a JVM where the program lies. */
+    /** Returns the flags that pass the home directory to a child JVM. */
     public static List<String> homeOptions() {
         String home = System.getProperty(HOME);
         return home == null ? List.of() : List.of("-D" + HOME + "=" + home);

@@ -4,26 +4,28 @@ import java.io.IOException;
 import java.io.OutputStream;
 
 /**
- * Ties a node's process to the command that has started it. The node's input is a pipe of which only that command has the other end: the
- * kernel closes it however the command ends, which no hook would hear of SIGKILL.
+ * Makes a node's process exit when the CLI process that started it dies. The node's standard input is a pipe from the
+ * CLI, which the kernel closes even after SIGKILL, when no shutdown hook would run.
  */
 public final class Lifeline {
     private static final String PROPERTY = "stardust.lifeline";
 
-    /** As a shell tells SIGKILL. */
+    /** The exit code that a shell reports for SIGKILL. */
     private static final int KILLED = 137;
 
     private Lifeline() {}
 
-    /** Runs a JVM until it ends, and gives its exit code. If this process is told to end, that one is told so and waited for. */
+    /**
+     * Runs a JVM and returns its exit code. If this process is terminated, it terminates the child and waits for it.
+     */
     public static int run(ProcessBuilder jvm) throws IOException, InterruptedException {
         jvm.command().add(1, "-D" + PROPERTY + "=true");
         Process child =
                 jvm.inheritIO().redirectInput(ProcessBuilder.Redirect.PIPE).start();
         Thread relay = new Thread(
                 () -> {
-                    // By its handle: Process.destroy closes the pipe, and the child would be killed in the middle of
-                    // its orderly end.
+                    // Use the handle: Process.destroy closes the pipe, which would halt the child during its clean
+                    // shutdown.
                     child.toHandle().destroy();
                     child.onExit().join();
                 },
@@ -33,12 +35,12 @@ public final class Lifeline {
         try {
             Runtime.getRuntime().removeShutdownHook(relay);
         } catch (IllegalStateException e) {
-            // Already shutting down: the hook ends with the child.
+            // Already shutting down; the hook waits for the child.
         }
         return code;
     }
 
-    /** If this process was started by {@link #run}, it ends as if it were killed once its parent is gone. */
+    /** If this process was started by {@link #run}, makes it halt as soon as its parent is gone. */
     public static void hold() {
         if (Boolean.getBoolean(PROPERTY)) {
             Thread watch = new Thread(Lifeline::awaitCut, "lifeline");
@@ -51,9 +53,9 @@ public final class Lifeline {
         try {
             System.in.transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
-            // Where a pipe breaks rather than ends, that says the same.
+            // A broken pipe also means that the parent is gone.
         }
-        // Nothing is printed: whoever read the output may be gone too, or stuck.
+        // Print nothing: the reader of the output may be gone or blocked.
         Runtime.getRuntime().halt(KILLED);
     }
 }

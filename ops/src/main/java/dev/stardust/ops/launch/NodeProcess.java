@@ -7,7 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The command line of a node's JVM. A node gets its own JVM: the CLI's is tuned to answer fast, not to run long. */
+/**
+ * Builds the command line of a node's JVM. A node needs its own JVM, because the CLI's is tuned for fast start-up, not
+ * for a long run.
+ */
 public final class NodeProcess {
     private NodeProcess() {}
 
@@ -19,8 +22,8 @@ public final class NodeProcess {
                 "-Xms64m",
                 "-Xmx512m",
                 "-XX:+UseSerialGC",
-                // Compiled with all optimizations only where much time is spent: at the default thresholds the
-                // compiler takes a third of what a node costs until it has its place, and busy hosts start slowly.
+                // Raise the C2 thresholds. With the defaults, compilation takes a third of a node's CPU time until it
+                // has joined, and busy hosts start slowly.
                 "-XX:Tier4InvocationThreshold=50000",
                 "-XX:Tier4MinInvocationThreshold=6000",
                 "-XX:Tier4CompileThreshold=150000",

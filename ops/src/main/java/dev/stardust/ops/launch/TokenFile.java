@@ -12,39 +12,39 @@ import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 
-/** The API token: made at the first start, readable by the node's user alone. */
+/** Loads or creates a node's API token file, which only its owner may read. */
 public final class TokenFile {
-    /** Beside it, the certificate of a cluster that speaks TLS. */
+    /** The file next to the token that holds the CA certificate of a cluster with TLS. */
     public static final String AUTHORITY = "authority.pem";
 
     private static final int TOKEN_BYTES = 24;
 
     private TokenFile() {}
 
-    /** The token in this file, which is made if need be; refused when others may read it or nothing is in it. */
+    /** Returns the token, creating the file if needed. Fails if the file is empty or readable by others. */
     public static String loadOrCreate(Path file) throws IOException {
         if (!Files.exists(file)) {
             create(file);
         }
         if (OwnerOnly.isExposed(file)) {
-            throw new ClusterException(ErrorCode.REFUSED, "others may read the API token: chmod 600 " + file);
+            throw new ClusterException(ErrorCode.REFUSED, "the API token is readable by other users: run chmod 600 " + file);
         }
         String token = Files.readString(file).strip();
         if (token.isEmpty()) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "the API token's file " + file + " is empty: delete it, or put a token into it");
+                    ErrorCode.REFUSED, "the API token file " + file + " is empty: delete it, or write a token into it");
         }
         return token;
     }
 
-    /** Whole or not at all: an empty token would let anybody in. */
+    /** Writes atomically, because an empty token would admit everyone. */
     private static void create(Path file) throws IOException {
         byte[] secret = new byte[TOKEN_BYTES];
         new SecureRandom().nextBytes(secret);
         replace(file, HexFormat.of().formatHex(secret));
     }
 
-    /** Writes a file that is its owner's alone: whole or not at all, durably. */
+    /** Atomically and durably replaces a file with one that only its owner can read. */
     public static void replace(Path file, String text) throws IOException {
         Path beside = Files.createTempFile(
                 Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());

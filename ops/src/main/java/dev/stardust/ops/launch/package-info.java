@@ -1,2 +1,2 @@
-/** Where the program lies, and how its processes are started. */
+/** Locates the Stardust installation, starts node JVMs and manages their API token file. */
 package dev.stardust.ops.launch;
