@@ -3,7 +3,6 @@ package dev.stardust.ops.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -24,14 +23,11 @@ abstract class AskCommand<A> implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    private NameLoop loop;
+    @Mixin
+    NameLoop loop;
 
     abstract A ask(ApiClient client);
 
-    /** Applies an action to each name, reports the failures, and returns the other results. */
-    final <T> List<T> forEachName(List<String> names, NameLoop.Action<T> action) {
-        return loop.collect(names, action);
-    }
 
     /** Returns the result if it can be computed without a node, else null. */
     A askHere() throws IOException {
@@ -43,7 +39,6 @@ abstract class AskCommand<A> implements Callable<Integer> {
 
     @Override
     public final Integer call() throws IOException {
-        loop = new NameLoop(spec);
         A here = askHere();
         A answer = here != null ? here : ask(node.client());
         if (loop.allFailed()) {

@@ -23,10 +23,7 @@ final class HelpCommand implements Callable<Integer> {
         for (String name : ShortForms.spelledOut(names.toArray(String[]::new))) {
             CommandLine subcommand = command.getSubcommands().get(name);
             if (subcommand == null) {
-                throw new CliException(
-                        CliException.USAGE,
-                        "there is no command '" + Printable.of(String.join(" ", names)) + "': see "
-                                + command.getCommandSpec().qualifiedName() + " --help");
+                throw new CliException(CliException.USAGE, Suggestions.unknownCommand(command, String.join(" ", names), name));
             }
             command = subcommand;
         }

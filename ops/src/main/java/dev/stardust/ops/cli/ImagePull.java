@@ -58,9 +58,6 @@ final class ImagePull {
             return sought.image();
         }
         if (!sought.told()) {
-            if (word.equals(sought.name())) {
-                return word;
-            }
             throw new CliException(
                     CliException.NOT_FOUND,
                     "there is no image " + word + " in the cluster (see 'stardust image ls'). Pull it with 'stardust pull " + sought.reference() + "'" + sought.hint());

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.UnmatchedArgumentException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.Charset;
@@ -10,7 +12,6 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
-import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -21,7 +22,7 @@ import picocli.CommandLine.Command;
         name = "stardust",
         mixinStandardHelpOptions = true,
         version = "stardust 0.1.0",
-        description = "Run small VMs across many Linux hosts as if they were one machine.")
+        description = "Run small VMs across many Linux hosts as if they were one machine.", footer = "stardust help run")
 public final class Main {
     private static final Map<String, Class<?>> COMMANDS = commands();
 
@@ -70,7 +71,7 @@ public final class Main {
     /** Runs one command in this process and returns its exit code. */
     public static int run(String... args) {
         if (args.length > 0 && !args[0].startsWith("-") && !COMMANDS.containsKey(args[0])) {
-            CliContext.current().err().println("stardust: there is no command '" + args[0] + "': see stardust --help");
+            CliContext.current().err().println("stardust: " + Suggestions.unknownCommand(new CommandLine(new Main()), args[0], args[0]));
             return CliException.USAGE;
         }
         CommandLine line = commandLine(args);
@@ -97,6 +98,7 @@ public final class Main {
     static CommandLine commandLine(String... args) {
         CommandLine line = new CommandLine(new Main());
         addCommands(line, args);
+HelpLayout.apply(line);
         CliContext context = CliContext.current();
         if (!context.ownsProcess()) {
             line.registerConverter(Path.class, context::path);
@@ -107,14 +109,23 @@ public final class Main {
         line.setExecutionExceptionHandler((failure, command, parsed) -> report(failure, "", command.getErr()));
         line.setParameterExceptionHandler((failure, parsed) -> {
             CommandLine command = failure.getCommandLine();
-            command.getErr().println("stardust: " + failure.getMessage());
-            command.getErr().println("try: stardust " + String.join(" ", commandPath(command)) + " --help");
+            command.getErr().println("stardust: " + usageError(failure));
             command.getErr().flush();
             // Exit code 2 could be mistaken for the guest command's.
             return WITH_CODES_OF_GUESTS.contains(command.getCommandName()) ? InGuest.OWN_FAILURE : CliException.USAGE;
         });
         return line;
     }
+
+private static String usageError(ParameterException failure) {
+CommandLine command = failure.getCommandLine();
+if (failure instanceof UnmatchedArgumentException unmatched && !unmatched.isUnknownOption() && !command.getSubcommands().isEmpty()) {
+String name = unmatched.getUnmatched().get(0);
+String typed = (command.getCommandSpec().qualifiedName() + " " + name).substring("stardust ".length());
+return Suggestions.unknownCommand(command, typed, name);
+}
+return failure.getMessage() + System.lineSeparator() + "try: " + command.getCommandSpec().qualifiedName() + " --help";
+}
 
     /** Prints a failure, with {@code prefix} before its message, and returns its exit code. */
     static int report(Exception failure, String prefix, PrintWriter err) {
@@ -141,9 +152,18 @@ public final class Main {
         return e instanceof FileAlreadyExistsException ? CliException.CONFLICT : CliException.REFUSED;
     }
 
+/** Loads the command by name: the demo is a client of this package, which must not depend on it in turn. */
+private static Class<?> demoCommand() {
+try {
+return Class.forName("dev.stardust.ops.demo.DemoCommand");
+} catch (ClassNotFoundException e) {
+throw new IllegalStateException("the demo is missing from this installation", e);
+}
+}
+
     private static Map<String, Class<?>> commands() {
         Map<String, Class<?>> all = new LinkedHashMap<>();
-        all.put("demo", DemoCommand.class);
+        all.put("demo", demoCommand());
         all.put("node", NodeCommand.class);
         all.put("cluster", ClusterCommand.class);
         all.put("image", ImageCommand.class);
@@ -185,7 +205,7 @@ public final class Main {
         all.put("events", EventsCommand.class);
         all.put("prune", UpkeepCommands.Prune.class);
         all.put("help", HelpCommand.class);
-        all.put("generate-completion", AutoComplete.GenerateCompletion.class);
+        all.put("generate-completion", CompletionCommand.class);
         return all;
     }
 
@@ -202,8 +222,4 @@ public final class Main {
         }
     }
 
-    private static Iterable<String> commandPath(CommandLine command) {
-        String[] names = command.getCommandSpec().qualifiedName(" ").split(" ");
-        return Arrays.asList(names).subList(1, names.length);
-    }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Spec;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -7,6 +9,7 @@ import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 
 /** Applies a command to several names as Docker does: every name is tried, and every failure is reported. */
+@Command
 final class NameLoop {
     /** The work for one name. */
     @FunctionalInterface
@@ -14,24 +17,29 @@ final class NameLoop {
         T apply(String name) throws IOException;
     }
 
-    private final CommandSpec command;
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec command;
+
     private int exitCode;
     private boolean anySucceeded;
 
-    NameLoop(CommandSpec command) {
-        this.command = command;
-    }
 
-    /** Prints each result as a line as soon as it is known, and returns the exit code. */
+    /** Runs {@link #printEach} for a command that has no loop of its own, and returns the exit code. */
     static int print(CommandSpec command, List<String> names, Action<?> action) {
-        NameLoop loop = new NameLoop(command);
-        PrintWriter out = command.commandLine().getOut();
-        loop.collect(names, name -> {
-            out.println(action.apply(name));
-            out.flush();
-            return name;
-        });
-        return loop.exitCode();
+NameLoop loop = new NameLoop();
+loop.command = command;
+loop.printEach(names, action);
+return loop.exitCode();
+}
+
+/** Prints each result as a line as soon as it is known. */
+void printEach(List<String> names, Action<?> action) {
+PrintWriter out = command.commandLine().getOut();
+collect(names, name -> {
+out.println(action.apply(name));
+out.flush();
+return name;
+});
     }
 
     /** Returns the results of the names that succeeded. */

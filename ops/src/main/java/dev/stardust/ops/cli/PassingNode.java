@@ -1,7 +1,12 @@
 package dev.stardust.ops.cli;
 
+import java.io.UncheckedIOException;
+import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.local.FreePorts;
+import dev.stardust.ops.local.LocalNode;
+import dev.stardust.ops.local.Polling;
 import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.bundle.Signer;
@@ -28,8 +33,10 @@ final class PassingNode {
     private static final long REST_NS = TimeUnit.SECONDS.toNanos(5);
 
     private final PrintWriter err;
-    private final LocalCluster cluster;
-    private final LocalCluster.Member node;
+    private final Path directory;
+private final Path tokenFile;
+private final ApiClient client;
+    private final LocalNode node;
     private volatile boolean ended;
 
     PassingNode(PrintWriter err) throws IOException {
@@ -40,21 +47,23 @@ final class PassingNode {
         // Avoid /tmp, which may be a tmpfs and too small for disks.
         Path temporary =
                 CliContext.current().path(CliContext.current().environment().getOrDefault("TMPDIR", "/var/tmp"));
-        cluster = new LocalCluster(Files.createTempDirectory(temporary, "stardust-"), List.of());
-        node = cluster.add("alone", "127.0.0.1", LocalCluster.freePortBase(1), UnaryOperator.identity());
+        directory = Files.createTempDirectory(temporary, "stardust-").toRealPath();
+tokenFile = directory.resolve("token");
+node = new LocalNode("alone", "127.0.0.1", FreePorts.findBase(1), directory.resolve("alone"));
+client = new ApiClient(node.address() + ":" + node.portBase(), TokenFile.loadOrCreate(tokenFile));
     }
 
     /** Starts the node, lets {@code start} create VMs on it, and waits until all VMs are removed. */
     void serve(Consumer<ApiClient> start) throws IOException {
         Runtime.getRuntime().addShutdownHook(new Thread(this::end, "end-node"));
         try {
-            ApiClient client = begin();
+            initialize();
             start.accept(client);
             err.println("stardust: the VM runs without a cluster until Ctrl-C or 'stardust rm'. Its data is then" + " deleted, unless you save it with 'stardust pack'. To use other commands with it, run:");
             err.println("  export STARDUST_NODE=" + node.address() + ":" + node.portBase() + " STARDUST_TOKEN_FILE="
-                    + cluster.tokenFile());
+                    + tokenFile);
             err.flush();
-            awaitRemoved(client);
+            awaitRemoved();
         } catch (CliException e) {
             if (!ended) { // Otherwise the failure comes from the shutdown hook stopping the node.
                 throw e;
@@ -64,14 +73,17 @@ final class PassingNode {
         }
     }
 
-    private ApiClient begin() throws IOException {
+    private Process startProcess() throws IOException {
+return node.start(tokenFile, List.of(), UnaryOperator.identity());
+}
+
+private void initialize() throws IOException {
         Path signers = DataFolder.defaultPath().resolve(Signer.TRUSTED);
         if (Files.exists(signers)) {
             Files.copy(signers, Files.createDirectories(node.data()).resolve(Signer.TRUSTED));
         }
-        Process process = cluster.start(node);
-        ApiClient client = cluster.client(node);
-        LocalCluster.await(
+        Process process = startProcess();
+        Polling.await(
                 "the temporary node is listening", START_MS, () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
         if (!process.isAlive()) {
             throw new CliException(
@@ -79,13 +91,12 @@ final class PassingNode {
                     "cannot start a temporary node for the VM: " + Files.readString(node.data().resolve("node.log")).strip());
         }
         client.ask(Nodes.INIT, null);
-        return client;
     }
 
     /** Waits for removal, not for a stop, because a stopped VM can still be started or packed. */
-    private void awaitRemoved(ApiClient client) {
+    private void awaitRemoved() {
         Map<String, String> states = new HashMap<>();
-        for (Vms.Vm[] vms = vms(client); vms.length > 0; vms = vms(client)) {
+        for (Vms.Vm[] vms = vms(); vms.length > 0; vms = vms()) {
             for (Vms.Vm vm : vms) {
                 if (!vm.state().equals(states.put(vm.name(), vm.state())) && RestStates.has(vm.state())) {
                     err.println(Printable.of("stardust: " + vm.name() + " is " + vm.state() + ". "
@@ -102,7 +113,7 @@ final class PassingNode {
      * Lists the VMs, retrying until the node responds. VMs outlive a busy or dead node, so their data must not be
      * deleted.
      */
-    private Vms.Vm[] vms(ApiClient client) {
+    private Vms.Vm[] vms() {
         while (!ended) {
             try {
                 return client.ask(Vms.LIST, null);
@@ -115,9 +126,9 @@ final class PassingNode {
     }
 
     private synchronized void revive() {
-        if (!ended && LocalCluster.nodeProcesses(node).isEmpty()) {
+        if (!ended && !node.isRunning()) {
             try {
-                cluster.start(node);
+                startProcess();
                 err.println("stardust: the temporary node died and is being restarted: see " + node.data().resolve("node.log"));
             } catch (IOException e) {
                 err.println("stardust: the temporary node died and cannot be restarted yet: " + e.getMessage());
@@ -133,14 +144,18 @@ final class PassingNode {
         ended = true;
         try {
             // Remove the VMs through the node, which also removes their networks.
-            ApiClient client = cluster.client(node);
             for (Vms.Vm vm : client.ask(Vms.LIST, null)) {
                 client.delete("/vms/" + ApiClient.escape(vm.name()) + "?force=true");
             }
         } catch (CliException e) {
             // The node has not started or is dead. Any remaining processes are killed below.
         }
-        cluster.close();
-        LocalCluster.deleteTree(cluster.folder());
+        LocalNode.killHost(node.data());
+LocalNode.removeSharedMemory(node.data());
+try {
+TemporaryDirectory.remove(directory);
+} catch (IOException e) {
+throw new UncheckedIOException(e);
+}
     }
 }

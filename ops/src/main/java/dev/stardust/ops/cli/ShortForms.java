@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
@@ -17,6 +18,10 @@ final class ShortForms {
             "save", "save");
 
     private ShortForms() {}
+
+    static List<String> names() {
+        return ALL.keySet().stream().sorted().toList();
+    }
 
     /** Returns the arguments with a leading short form expanded. */
     static String[] spelledOut(String... args) {

@@ -228,7 +228,7 @@ final class SnapshotCommand {
 
         @Override
         final Named[] ask(ApiClient client) {
-            return forEachName(snapshots, name -> change(client, name)).toArray(Named[]::new);
+            return loop.collect(snapshots, name -> change(client, name)).toArray(Named[]::new);
         }
 
         @Override

@@ -98,7 +98,7 @@ final class SnapshotPruneCommand extends AskCommand<Named[]> {
         PrintWriter err = spec.commandLine().getErr();
         selection.skipped().forEach((name, why) -> err.println("keeping " + name + ": " + why));
         err.flush();
-        return forEachName(
+        return loop.collect(
                         selection.removed(),
                         name -> dryRun ? new Named(name) : SnapshotCommand.remove(client, name, force))
                 .toArray(Named[]::new);

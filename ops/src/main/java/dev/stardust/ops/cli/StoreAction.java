@@ -3,7 +3,6 @@ package dev.stardust.ops.cli;
 import dev.stardust.chunk.offline.LocalStore;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -17,14 +16,11 @@ abstract class StoreAction implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    private int exitCode;
+    @Mixin
+    NameLoop loop;
 
     abstract void act(LocalStore local) throws IOException;
 
-    /** Applies an action to each name, and prints each result or failure. */
-    final void forEachName(List<String> names, NameLoop.Action<String> action) {
-        exitCode = NameLoop.print(spec, names, action);
-    }
 
     /** Runs the command against the cluster when no store is given. Returns false if the command requires a store. */
     boolean didWithoutStore() throws IOException {
@@ -43,6 +39,6 @@ abstract class StoreAction implements Callable<Integer> {
             }
         }
         out().flush();
-        return exitCode;
+        return loop.exitCode();
     }
 }

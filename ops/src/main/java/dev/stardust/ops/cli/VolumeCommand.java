@@ -57,7 +57,7 @@ final class VolumeCommand {
         @Override
         void act(LocalStore local) throws IOException {
             requireCluster(host != null, "--host");
-            forEachName(to, copy -> {
+            loop.printEach(to, copy -> {
                 local.volumes().clone(name, copy);
                 return copy;
             });
@@ -162,7 +162,7 @@ final class VolumeCommand {
         @Override
         void act(LocalStore local) throws IOException {
             LocalVolumes volumes = local.volumes();
-            forEachName(
+            loop.printEach(
                     names == null ? volumes.names() : names,
                     name -> name + ": " + Units.bytes(volumes.deduplicate(name)) + " moved");
         }

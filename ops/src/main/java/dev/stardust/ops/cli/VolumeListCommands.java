@@ -209,14 +209,14 @@ final class VolumeListCommands {
         @Override
         JsonNode here(LocalStore local) throws IOException {
             return ApiClient.JSON.valueToTree(
-                    forEachName(names, name -> local.volumes().info(name)));
+                    loop.collect(names, name -> local.volumes().info(name)));
         }
 
         @Override
         JsonNode ask(ApiClient client) {
             return ApiClient.JSON
                     .createArrayNode()
-                    .addAll(forEachName(names, name -> client.tree(Volumes.GET, null, "", name)));
+                    .addAll(loop.collect(names, name -> client.tree(Volumes.GET, null, "", name)));
         }
 
         @Override
@@ -239,7 +239,7 @@ final class VolumeListCommands {
 
         @Override
         JsonNode here(LocalStore local) throws IOException {
-            return ApiClient.JSON.valueToTree(forEachName(names, name -> {
+            return ApiClient.JSON.valueToTree(loop.collect(names, name -> {
                 local.volumes().remove(name);
                 return new Named(name);
             }));
@@ -247,7 +247,7 @@ final class VolumeListCommands {
 
         @Override
         JsonNode ask(ApiClient client) {
-            return ApiClient.JSON.valueToTree(forEachName(names, name -> {
+            return ApiClient.JSON.valueToTree(loop.collect(names, name -> {
                 client.ask(Volumes.REMOVE, null, name);
                 return new Named(name);
             }));

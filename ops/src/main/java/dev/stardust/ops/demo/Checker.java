@@ -1,5 +1,6 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.ops.local.LocalNode;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
@@ -65,7 +66,7 @@ public final class Checker {
     private Claim nodeProcesses() {
         List<String> wrong = new ArrayList<>();
         expected.nodes().forEach((name, data) -> {
-            int count = ProcessTable.of("dev.stardust.ops.node.NodeMain", Path.of(data))
+            int count = ProcessTable.of(LocalNode.NODE_MAIN, Path.of(data))
                     .size();
             int wanted = name.equals(expected.dead()) ? 0 : 1;
             if (count != wanted) {

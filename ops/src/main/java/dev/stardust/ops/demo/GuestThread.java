@@ -1,5 +1,6 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.ops.local.LocalNode;
 import dev.stardust.vm.layout.DataLayout;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -24,7 +25,7 @@ public record GuestThread(int pid, int tid, boolean qemu) {
         String wanted = "vcpu0-" + vm;
         String comm = wanted.substring(0, Math.min(COMM_LENGTH, wanted.length()));
         List<GuestThread> found = new ArrayList<>();
-        for (ProcessTable.Found worker : ProcessTable.of(LocalCluster.WORKER_MAIN, data)) {
+        for (ProcessTable.Found worker : ProcessTable.of(LocalNode.WORKER_MAIN, data)) {
             ProcessTable.threads(worker.pid()).forEach((tid, name) -> {
                 if (name.equals(comm)) {
                     found.add(new GuestThread(worker.pid(), tid, false));

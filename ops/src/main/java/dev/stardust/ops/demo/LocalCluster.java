@@ -1,26 +1,20 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.ops.local.FreePorts;
+import dev.stardust.ops.local.LocalNode;
+import dev.stardust.ops.local.Polling;
+import dev.stardust.ops.local.Processes;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.member.SharedFolder;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.ServerSocket;
-import java.net.StandardSocketOptions;
-import java.nio.channels.DatagramChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 
@@ -29,15 +23,6 @@ import java.util.function.UnaryOperator;
  * the chaos tests.
  */
 public final class LocalCluster implements AutoCloseable {
-    private static final int PORTS_PER_NODE = 10;
-
-    /** Below the kernel's ephemeral port range, which starts at 32768. */
-    private static final int FIRST_PORT_BASE = 17_700;
-
-    private static final int PORT_BASE_STEP = 100;
-    private static final int PORT_BASES = 140;
-    private static final String NODE_MAIN = "dev.stardust.ops.node.NodeMain";
-    static final String WORKER_MAIN = "dev.stardust.ops.node.WorkerMain";
 
     private final Path folder;
     private final Path tokenFile;
@@ -110,7 +95,7 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Adds node {@code node-N} on loopback without starting it; ports are {@code portBase + 10 * (N - 1)} and on. */
     public Member add(int number, int portBase) {
-        return add("node-" + number, "127.0.0.1", portBase + PORTS_PER_NODE * (number - 1), UnaryOperator.identity());
+        return add("node-" + number, "127.0.0.1", portBase + FreePorts.PORTS_PER_NODE * (number - 1), UnaryOperator.identity());
     }
 
     /** Adds a node without starting it. */
@@ -124,30 +109,7 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Starts a node's process; its output goes to {@code node.log} in its data folder. */
     public Process start(Member member) throws IOException {
-        Files.createDirectories(member.data());
-        List<String> words = new ArrayList<>(List.of(
-                "--data",
-                member.data().toString(),
-                "--name",
-                member.name(),
-                "--bind",
-                member.address(),
-                "--port-base",
-                Integer.toString(member.portBase()),
-                "--token-file",
-                tokenFile.toString(),
-                "--insecure"));
-        words.addAll(options);
-        ProcessBuilder node = NodeProcess.builder(words);
-        List<String> command = new ArrayList<>(member.wrap().apply(node.command()));
-        // Give the node its own session, like a service. The kernel divides CPU time by session, and each worker has
-        // one.
-        command.add(0, "setsid");
-        node.command(command);
-        node.redirectErrorStream(true);
-        node.redirectOutput(ProcessBuilder.Redirect.appendTo(
-                member.data().resolve("node.log").toFile()));
-        return node.start();
+return new LocalNode(member.name(), member.address(), member.portBase(), member.data()).start(tokenFile, options, member.wrap());
     }
 
     /** A client of a node's API. */
@@ -196,63 +158,28 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Finds a member's node processes in {@code /proc}. */
     public static List<ProcessTable.Found> nodeProcesses(Member member) {
-        return ProcessTable.of(NODE_MAIN, member.data());
+        return ProcessTable.of(LocalNode.NODE_MAIN, member.data());
     }
 
     /** Finds a member's worker processes in {@code /proc}. */
     public static List<ProcessTable.Found> workerProcesses(Member member) {
-        return ProcessTable.of(WORKER_MAIN, member.data());
+        return ProcessTable.of(LocalNode.WORKER_MAIN, member.data());
     }
 
     /** Kills only the node process with SIGKILL. Its workers keep running. */
     public static void killNode(Member member) {
-        kill(nodeProcesses(member));
+Processes.kill(LocalNode.NODE_MAIN, member.data());
     }
 
     /** Simulates a power cut: kills the node process and then its workers with SIGKILL. */
     public static void killHost(Member member) {
-        kill(nodeProcesses(member));
-        kill(workerProcesses(member));
+LocalNode.killHost(member.data());
     }
 
-    private static void kill(List<ProcessTable.Found> processes) {
-        for (ProcessTable.Found p : processes) {
-            ProcessHandle.of(p.pid()).ifPresent(h -> {
-                h.destroyForcibly();
-                try {
-                    h.onExit().get(10, TimeUnit.SECONDS);
-                } catch (InterruptedException e) {
-                    Thread.currentThread().interrupt();
-                } catch (java.util.concurrent.ExecutionException | java.util.concurrent.TimeoutException e) {
-                    throw new IllegalStateException("process " + p.pid() + " did not die of SIGKILL", e);
-                }
-            });
-        }
-    }
 
     /** Waits for something to become true. */
     public static void await(String what, int timeoutMs, BooleanSupplier condition) {
-        long end = System.nanoTime() + timeoutMs * 1_000_000L;
-        RuntimeException last = null;
-        do {
-            try {
-                if (condition.getAsBoolean()) {
-                    return;
-                }
-                last = null;
-            } catch (RuntimeException e) {
-                last = e;
-            }
-            try {
-                Thread.sleep(100);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IllegalStateException("interrupted while waiting: " + what, e);
-            }
-        } while (System.nanoTime() < end);
-        throw new IllegalStateException(
-                "timed out after " + timeoutMs / 1000 + " s waiting until: " + what + (last == null ? "" : " (" + last.getMessage() + ")"),
-                last);
+Polling.await(what, timeoutMs, condition);
     }
 
     /**
@@ -260,44 +187,15 @@ public final class LocalCluster implements AutoCloseable {
      * races.
      */
     public static int freePortBase(int nodes) {
-        int first = ThreadLocalRandom.current().nextInt(PORT_BASES);
-        for (int n = 0; n < PORT_BASES; n++) {
-            int base = FIRST_PORT_BASE + (first + n) % PORT_BASES * PORT_BASE_STEP;
-            if (free(base, nodes)) {
-                return base;
-            }
-        }
-        throw new IllegalStateException("no free ports at or above " + FIRST_PORT_BASE);
+return FreePorts.findBase(nodes);
     }
 
-    private static boolean free(int base, int nodes) {
-        for (int node = 0; node < nodes; node++) {
-            for (int port = base + node * PORTS_PER_NODE; port < base + node * PORTS_PER_NODE + 4; port++) {
-                InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
-                try (ServerSocket tcp = new ServerSocket();
-                        DatagramChannel udp = DatagramChannel.open()) {
-                    tcp.setOption(StandardSocketOptions.SO_REUSEADDR, true);
-                    tcp.bind(address);
-                    udp.bind(address);
-                } catch (IOException e) {
-                    return false;
-                }
-            }
-        }
-        return true;
-    }
 
     /** Kills every node and worker of this cluster. The files are kept. */
     @Override
     public void close() {
-        members.forEach(LocalCluster::killHost);
-        for (Member member : members) {
-            try {
-                SharedFolder.removeLeft(member.data());
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
+members.forEach(LocalCluster::killHost);
+members.forEach(member -> LocalNode.removeSharedMemory(member.data()));
     }
 
     /** Deletes a directory tree without a checked exception, for use in clean-up code. */

@@ -1,7 +1,8 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.ops.local.Processes;
+import java.util.stream.Collectors;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,22 +36,13 @@ public final class ProcessTable {
 
     /** Processes whose command line has the main class and an argument that is {@code folder} or lies below it. */
     public static List<Found> of(String mainClass, Path folder) {
-        List<Found> found = new ArrayList<>();
-        for (int pid : pids()) {
-            List<String> arguments = arguments(pid);
-            if (arguments.contains(mainClass)
-                    && arguments.stream()
-                            .anyMatch(a -> a.startsWith("/") && Path.of(a).startsWith(folder))) {
-                found.add(new Found(pid, arguments));
-            }
-        }
-        return found;
+return Processes.find(mainClass, folder).entrySet().stream().map(process -> new Found(process.getKey(), process.getValue())).collect(Collectors.toList());
     }
 
     /** Ids of processes whose program's name begins with {@code program} and that work in {@code folder}. */
     public static List<Integer> inFolder(String program, Path folder) {
         List<Integer> found = new ArrayList<>();
-        for (int pid : pids()) {
+        for (int pid : Processes.pids()) {
             if (isInFolder(pid, program, folder)) {
                 found.add(pid);
             }
@@ -96,24 +88,5 @@ public final class ProcessTable {
         }
     }
 
-    private static List<Integer> pids() {
-        List<Integer> pids = new ArrayList<>();
-        try (DirectoryStream<Path> entries = Files.newDirectoryStream(PROC, "[0-9]*")) {
-            for (Path entry : entries) {
-                pids.add(Integer.parseInt(entry.getFileName().toString()));
-            }
-        } catch (IOException e) {
-            throw new IllegalStateException("cannot read /proc: " + e.getMessage(), e);
-        }
-        return pids;
-    }
 
-    private static List<String> arguments(int pid) {
-        try {
-            byte[] raw = Files.readAllBytes(PROC.resolve(pid + "/cmdline"));
-            return List.of(new String(raw, StandardCharsets.UTF_8).split("\0"));
-        } catch (IOException e) {
-            return List.of();
-        }
-    }
 }

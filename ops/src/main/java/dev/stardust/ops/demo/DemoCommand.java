@@ -1,6 +1,5 @@
-package dev.stardust.ops.cli;
+package dev.stardust.ops.demo;
 
-import dev.stardust.ops.demo.Demo;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;

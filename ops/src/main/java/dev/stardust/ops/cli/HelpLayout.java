@@ -1,0 +1,141 @@
+package dev.stardust.ops.cli;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+import picocli.CommandLine.Help;
+import picocli.CommandLine.IHelpSectionRenderer;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
+
+/**
+ * Lays out the {@code --help} pages. The first element of a command's {@code description} is its summary in command lists, and each element
+ * of its {@code footer} is an example.
+ */
+final class HelpLayout {
+    private static final int WIDTH = 100;
+    private static final int LONG_OPTIONS_WIDTH = 26;
+
+    /** A heading with the names of the commands or options below it, separated by spaces. */
+    private record Group(String heading, String names) {}
+
+    private static final List<Group> COMMAND_GROUPS = List.of(
+            new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm balloon"),
+            new Group("Observe VMs", "ps inspect logs port top stats events explain"),
+            new Group("Save and copy VMs", "snapshot clone reset base pack bundle"),
+            new Group("Manage images and storage", "image kernel volume files prune"),
+            new Group("Deploy and operate a cluster", "node cluster deploy plan validate deployment migrate drain rebalance"),
+            new Group("Get started", "demo help generate-completion"));
+
+    /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
+    private static final List<Group> RUN_OPTION_GROUPS = List.of(
+            new Group("VM options", "--name --detach --rm --label --restart --host"),
+            new Group("Command options", "--interactive --tty --env --env-file --workdir --user --entrypoint --init --stop-signal --stop-timeout"),
+            new Group("Hardware options", "--memory --cpus --cpu --hypervisor --balloon --console --rng --vsock"),
+            new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret"),
+            new Group("Network options", "--net --publish --hostname --add-host --dns"),
+            new Group("Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry"),
+            new Group("Snapshot and bundle options", "--from --save-base --save-when --alone --trusted-only --password-file"));
+
+    private HelpLayout() {}
+
+    /** Applies the layout to the top-level command and all subcommands that it has so far. */
+    static void apply(CommandLine root) {
+        Map<String, IHelpSectionRenderer> sections = new LinkedHashMap<>(root.getHelpSectionMap());
+        sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, help -> synopsis(help.commandSpec()) + System.lineSeparator());
+        sections.put(UsageMessageSpec.SECTION_KEY_DESCRIPTION_HEADING, help -> isRoot(help) ? "" : System.lineSeparator());
+        sections.put(UsageMessageSpec.SECTION_KEY_PARAMETER_LIST, HelpLayout::arguments);
+        sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, HelpLayout::options);
+        sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, help -> "");
+        sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, HelpLayout::commands);
+        sections.put(UsageMessageSpec.SECTION_KEY_FOOTER, HelpLayout::examples);
+        root.setHelpSectionMap(sections).setUsageHelpWidth(WIDTH).setUsageHelpLongOptionsMaxWidth(LONG_OPTIONS_WIDTH);
+    }
+
+    /** Returns the command with its required options and its arguments, such as {@code stardust stop [OPTIONS] VM...}. */
+    static String synopsis(CommandSpec command) {
+        if (!command.subcommands().isEmpty()) {
+            return command.qualifiedName() + " COMMAND";
+        }
+        StringBuilder text = new StringBuilder(command.qualifiedName() + " [OPTIONS]");
+        command.options().stream()
+                .filter(option -> option.required() && option.group() == null)
+                .forEach(option -> text.append(" " + option.longestName() + "=" + option.paramLabel()));
+        command.positionalParameters().stream().filter(argument -> !argument.hidden()).forEach(argument -> {
+            String label = argument.paramLabel() + (argument.isMultiValue() ? "..." : "");
+            text.append(argument.arity().min() == 0 ? " [" + label + "]" : " " + label);
+        });
+        return text.toString();
+    }
+
+    /** Returns the command's options by heading. Only {@code run} has more than one heading. */
+    static Map<String, List<OptionSpec>> optionGroups(CommandSpec command) {
+        Map<String, List<OptionSpec>> groups = new LinkedHashMap<>();
+        List<OptionSpec> rest = new ArrayList<>(command.options());
+        if (command.userObject() instanceof RunCommand) {
+            for (Group group : RUN_OPTION_GROUPS) {
+                List<OptionSpec> options = Arrays.stream(group.names().split(" ")).map(command::findOption).toList();
+                groups.put(group.heading(), options);
+                rest.removeAll(options);
+            }
+        }
+        rest.sort(Help.createShortOptionNameComparator());
+        groups.put(groups.isEmpty() ? "Options" : "Other options", rest);
+        return groups;
+    }
+
+    private static boolean isRoot(Help help) {
+        return help.commandSpec().parent() == null;
+    }
+
+    private static String arguments(Help help) {
+        return section("Arguments", help.parameterList());
+    }
+
+    private static String options(Help help) {
+        if (!help.commandSpec().subcommands().isEmpty()) {
+            return ""; // A group has only --help and --version.
+        }
+        StringBuilder text = new StringBuilder();
+        optionGroups(help.commandSpec()).forEach((heading, options) -> {
+            Help.Layout layout = help.createDefaultLayout();
+            options.forEach(option -> layout.addOption(option, help.parameterLabelRenderer()));
+            text.append(section(heading, layout.toString()));
+        });
+        return text.toString();
+    }
+
+    private static String commands(Help help) {
+        Map<String, CommandLine> all = help.commandSpec().subcommands();
+        if (!isRoot(help)) {
+            return section("Commands", summaries(all.values().stream().distinct().toList()));
+        }
+        return COMMAND_GROUPS.stream()
+                .map(group -> section(group.heading(), summaries(Arrays.stream(group.names().split(" ")).filter(all::containsKey).map(all::get).toList())))
+                .collect(Collectors.joining());
+    }
+
+    private static String summaries(List<CommandLine> commands) {
+        return commands.stream()
+                .map(command -> String.format("  %-20s %s%n", command.getCommandName(), command.getCommandSpec().usageMessage().description()[0]))
+                .collect(Collectors.joining());
+    }
+
+    private static String examples(Help help) {
+        String[] examples = help.commandSpec().usageMessage().footer();
+        if (isRoot(help)) {
+            return String.format("%nShort forms of image commands: %s.%nFor the options of a command, run for example '%s'. --version prints the version.%n",
+                    String.join(", ", ShortForms.names()), examples[0]);
+        }
+        return section("Examples", Arrays.stream(examples).map(example -> String.format("  %s%n", example)).collect(Collectors.joining()));
+    }
+
+    private static String section(String heading, String body) {
+        return body.isEmpty() ? "" : String.format("%n%s:%n%s", heading, body);
+    }
+}

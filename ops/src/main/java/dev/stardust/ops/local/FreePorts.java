@@ -1,0 +1,59 @@
+package dev.stardust.ops.local;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.StandardSocketOptions;
+import java.nio.channels.DatagramChannel;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Finds free loopback ports for nodes on this machine.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class FreePorts {
+    /** The distance between the port bases of two nodes. */
+    public static final int PORTS_PER_NODE = 10;
+
+    /** Below the kernel's ephemeral port range, which starts at 32768. */
+    private static final int FIRST_PORT_BASE = 17_700;
+
+    private static final int PORT_BASE_STEP = 100;
+    private static final int PORT_BASES = 140;
+
+private FreePorts() {}
+
+    /**
+     * Returns a port base at which all ports of {@code nodes} nodes are free now. The search starts at random to avoid
+     * races.
+     */
+    public static int findBase(int nodes) {
+        int first = ThreadLocalRandom.current().nextInt(PORT_BASES);
+        for (int n = 0; n < PORT_BASES; n++) {
+            int base = FIRST_PORT_BASE + (first + n) % PORT_BASES * PORT_BASE_STEP;
+            if (free(base, nodes)) {
+                return base;
+            }
+        }
+        throw new IllegalStateException("no free ports at or above " + FIRST_PORT_BASE);
+    }
+
+    private static boolean free(int base, int nodes) {
+        for (int node = 0; node < nodes; node++) {
+            for (int port = base + node * PORTS_PER_NODE; port < base + node * PORTS_PER_NODE + 4; port++) {
+                InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
+                try (ServerSocket tcp = new ServerSocket();
+                        DatagramChannel udp = DatagramChannel.open()) {
+                    tcp.setOption(StandardSocketOptions.SO_REUSEADDR, true);
+                    tcp.bind(address);
+                    udp.bind(address);
+                } catch (IOException e) {
+                    return false;
+                }
+            }
+        }
+        return true;
+    }
+}
