@@ -40,7 +40,8 @@ public record DebianImage(String suite, List<String> packages, long sizeBytes) {
         }
         for (String name : packages) {
             if (!name.matches("[a-z0-9][a-z0-9.+-]{0,99}")) {
-                throw new IllegalArgumentException("'" + name + "' is not a valid Debian package name, such as iproute2");
+                throw new IllegalArgumentException(
+                        "'" + name + "' is not a valid Debian package name, such as iproute2");
             }
         }
     }

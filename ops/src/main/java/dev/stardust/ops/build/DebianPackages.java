@@ -83,7 +83,9 @@ public final class DebianPackages {
             Tool.run(APT, purpose, List.of("apt-get", "-qq", "update"));
             answer = first(pattern, Tool.run(APT, purpose, query));
         }
-        return answer.orElseThrow(() -> new IOException("apt cannot find the package " + name + ": run 'sudo apt-get update'. This requires Debian's amd64 repositories, which other" + " distributions do not have"));
+        return answer.orElseThrow(() -> new IOException("apt cannot find the package " + name
+                + ": run 'sudo apt-get update'. This requires Debian's amd64 repositories, which other"
+                + " distributions do not have"));
     }
 
     /** The version that {@code apt-cache policy} would install. */

@@ -233,7 +233,8 @@ public final class ApiClient {
         } catch (ConnectException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "no node answers at " + address + ": start one with 'stardust node start', or choose another with --node",
+                    "no node answers at " + address
+                            + ": start one with 'stardust node start', or choose another with --node",
                     e);
         } catch (ConnectionSetupException e) {
             throw new CliException(
@@ -241,10 +242,13 @@ public final class ApiClient {
         } catch (SSLException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "the TLS handshake with the node at " + address + " failed (" + e.getMessage() + "): the node does not use TLS, or the authority.pem next to your token file belongs to" + " another cluster",
+                    "the TLS handshake with the node at " + address + " failed (" + e.getMessage()
+                            + "): the node does not use TLS, or the authority.pem next to your token file belongs to"
+                            + " another cluster",
                     e);
         } catch (UnknownHostException e) {
-            throw new CliException(CliException.REFUSED, "cannot resolve the host name in " + address + ": check --node");
+            throw new CliException(
+                    CliException.REFUSED, "cannot resolve the host name in " + address + ": check --node");
         } catch (SocketTimeoutException e) {
             throw new CliException(
                     CliException.TIMEOUT, "the node at " + address + " did not respond in time: check its log", e);

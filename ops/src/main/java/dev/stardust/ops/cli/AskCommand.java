@@ -28,7 +28,6 @@ abstract class AskCommand<A> implements Callable<Integer> {
 
     abstract A ask(ApiClient client);
 
-
     /** Returns the result if it can be computed without a node, else null. */
     A askHere() throws IOException {
         return null;

@@ -14,8 +14,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "attach",
         mixinStandardHelpOptions = true,
-        description = {"Attach to the input and output of a VM's main command.", "On a terminal, press Ctrl-P Ctrl-Q to detach; the VM keeps running. The exit codes are"
-+ " those of 'stardust exec'."}, footer = "stardust attach web")
+        description = {
+            "Attach to the input and output of a VM's main command.",
+            "On a terminal, press Ctrl-P Ctrl-Q to detach; the VM keeps running. The exit codes are"
+                    + " those of 'stardust exec'."
+        },
+        footer = "stardust attach web")
 final class AttachCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;

@@ -9,7 +9,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "balloon",
         mixinStandardHelpOptions = true,
-        description = {"Reclaim memory from a running VM through its balloon device.", "The guest decides how much it releases; 'stardust inspect' shows the amount."}, footer = "stardust balloon web 64MiB")
+        description = {
+            "Reclaim memory from a running VM through its balloon device.",
+            "The guest decides how much it releases; 'stardust inspect' shows the amount."
+        },
+        footer = "stardust balloon web 64MiB")
 final class BalloonCommand extends AskCommand<Ballooned> {
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
@@ -17,7 +21,8 @@ final class BalloonCommand extends AskCommand<Ballooned> {
     @Parameters(
             index = "1",
             paramLabel = "SIZE",
-            description = "Total amount of memory to reclaim from the guest, such as 64MiB. 0MiB gives all of it back" + " to the guest.")
+            description = "Total amount of memory to reclaim from the guest, such as 64MiB. 0MiB gives all of it back"
+                    + " to the guest.")
     private String size;
 
     @Override

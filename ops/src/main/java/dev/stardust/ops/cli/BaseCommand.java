@@ -10,8 +10,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "base",
         mixinStandardHelpOptions = true,
-        description = {"Manage bases: saved templates of running VMs.", "Create a base with 'stardust run --save-base', and start VMs from it with 'stardust run"
-+ " --from'."}, footer = "stardust base ls",
+        description = {
+            "Manage bases: saved templates of running VMs.",
+            "Create a base with 'stardust run --save-base', and start VMs from it with 'stardust run" + " --from'."
+        },
+        footer = "stardust base ls",
         subcommands = {BaseCommand.Ls.class, BaseCommand.Remove.class})
 final class BaseCommand {
     @Command(name = "ls", mixinStandardHelpOptions = true, description = "List bases.", footer = "stardust base ls")
@@ -34,7 +37,8 @@ final class BaseCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove a base.", "VMs that were started from it keep running."}, footer = "stardust base rm warm")
+            description = {"Remove a base.", "VMs that were started from it keep running."},
+            footer = "stardust base rm warm")
     static final class Remove extends AskCommand<Named> {
         @Parameters(paramLabel = "BASE", description = "Name of the base.")
         private String base;

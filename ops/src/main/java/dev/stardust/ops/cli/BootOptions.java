@@ -8,14 +8,18 @@ import picocli.CommandLine.Option;
 final class BootOptions {
     @Option(
             names = "--boot",
-            description =
-                    "Make the image bootable, with its own kernel or else the default kernel. Without this" + " option, only container images and disks that contain a kernel and an initrd are bootable.")
+            description = "Make the image bootable, with its own kernel or else the default kernel. Without this"
+                    + " option, only container images and disks that contain a kernel and an initrd are bootable.")
     private boolean boot;
 
     @Option(names = "--no-boot", description = "Import the image as a data disk that cannot be booted.")
     private boolean noBoot;
 
-    @Option(names = "--kernel", paramLabel = "NAME", description = "Boot the image with this kernel from 'stardust kernel ls' (default: the image's own" + " kernel, else the default kernel).")
+    @Option(
+            names = "--kernel",
+            paramLabel = "NAME",
+            description = "Boot the image with this kernel from 'stardust kernel ls' (default: the image's own"
+                    + " kernel, else the default kernel).")
     private String kernel;
 
     @Option(
@@ -33,7 +37,8 @@ final class BootOptions {
     @Option(
             names = "--init",
             paramLabel = "PATH",
-            description = "Set the init process: a path in the image, or 'agent' for the Stardust guest agent" + " (default: /sbin/init if the image has it, else agent).")
+            description = "Set the init process: a path in the image, or 'agent' for the Stardust guest agent"
+                    + " (default: /sbin/init if the image has it, else agent).")
     private String init;
 
     /** Whether any of them was given. */
@@ -44,7 +49,9 @@ final class BootOptions {
     /** Returns the options as the {@code boot} object of an API request. */
     Map<String, Object> json() {
         if (noBoot && (boot || kernel != null || root != null || rootType != null || init != null)) {
-            throw new CliException(CliException.USAGE, "--no-boot cannot be combined with --boot, --kernel, --root, --root-type or --init");
+            throw new CliException(
+                    CliException.USAGE,
+                    "--no-boot cannot be combined with --boot, --kernel, --root, --root-type or --init");
         }
         Map<String, Object> json = new LinkedHashMap<>();
         json.put("mode", noBoot ? "none" : boot ? "wanted" : "auto");

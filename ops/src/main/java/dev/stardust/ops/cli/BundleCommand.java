@@ -19,7 +19,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "bundle",
         mixinStandardHelpOptions = true,
-        description = {"Inspect and verify bundles, and create signing keys.", "A bundle is a .smolmachine file written by 'stardust pack'. These commands need no node."}, footer = "stardust bundle inspect web.smolmachine",
+        description = {
+            "Inspect and verify bundles, and create signing keys.",
+            "A bundle is a .smolmachine file written by 'stardust pack'. These commands need no node."
+        },
+        footer = "stardust bundle inspect web.smolmachine",
         subcommands = {BundleCommand.Inspect.class, BundleCommand.Verify.class, BundleCommand.Keygen.class})
 final class BundleCommand {
     /** Base class for commands that open a bundle, decrypt it and look up its signer. */
@@ -30,8 +34,8 @@ final class BundleCommand {
         @Option(
                 names = "--signers",
                 paramLabel = "FILE",
-                description =
-                        "Read the trusted public keys from this file, one line of a .pub file per key (default:" + " trusted-signers in the data directory).")
+                description = "Read the trusted public keys from this file, one line of a .pub file per key (default:"
+                        + " trusted-signers in the data directory).")
         private Path signers;
 
         @Parameters(paramLabel = "FILE", description = "Path or URL of the bundle.")
@@ -67,7 +71,8 @@ final class BundleCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Show the VM in a bundle and who signed it.", footer = "stardust bundle inspect web.smolmachine")
+            description = "Show the VM in a bundle and who signed it.",
+            footer = "stardust bundle inspect web.smolmachine")
     static final class Inspect extends Reading {
         @Option(names = "--json", description = "Print the VM's full configuration as JSON.")
         private boolean json;
@@ -80,7 +85,8 @@ final class BundleCommand {
                 return 0;
             }
             out.println("vm          " + packed.name());
-            out.println("packed as   " + (packed.hasMemory() ? "memory and disks" : "disks only") + " at " + Printable.of(packed.made()));
+            out.println("packed as   " + (packed.hasMemory() ? "memory and disks" : "disks only") + " at "
+                    + Printable.of(packed.made()));
             out.println("machine     " + packed.size());
             out.println("secrets     "
                     + (packed.secrets().isEmpty() ? "none" : Printable.of(String.join(", ", packed.secrets()))));
@@ -98,8 +104,12 @@ final class BundleCommand {
     @Command(
             name = "verify",
             mixinStandardHelpOptions = true,
-            description = {"Check a bundle's integrity and signature.", "Reads the whole file. Exits with code 0 if it is intact and signed by a trusted key, else"
-+ " with code 6."}, footer = "stardust bundle verify --signers release.key.pub web.smolmachine")
+            description = {
+                "Check a bundle's integrity and signature.",
+                "Reads the whole file. Exits with code 0 if it is intact and signed by a trusted key, else"
+                        + " with code 6."
+            },
+            footer = "stardust bundle verify --signers release.key.pub web.smolmachine")
     static final class Verify extends Reading {
         @Override
         int read(BundleFile bundle, BundleContents contents, Signer signer, PrintWriter out) throws IOException {
@@ -114,7 +124,11 @@ final class BundleCommand {
     @Command(
             name = "keygen",
             mixinStandardHelpOptions = true,
-            description = {"Create a key pair for signing bundles.", "Keep FILE private. Give FILE.pub to everyone who should trust your bundles."}, footer = "stardust bundle keygen --name release release.key")
+            description = {
+                "Create a key pair for signing bundles.",
+                "Keep FILE private. Give FILE.pub to everyone who should trust your bundles."
+            },
+            footer = "stardust bundle keygen --name release release.key")
     static final class Keygen implements Callable<Integer> {
         @Option(
                 names = "--name",

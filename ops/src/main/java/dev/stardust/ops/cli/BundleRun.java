@@ -41,7 +41,8 @@ final class BundleRun {
     void requireNone() {
         if (trustedOnly || password.given()) {
             throw new CliException(
-                    CliException.USAGE, "--trusted-only and --password-file apply only when you run a " + SUFFIX + " bundle");
+                    CliException.USAGE,
+                    "--trusted-only and --password-file apply only when you run a " + SUFFIX + " bundle");
         }
     }
 
@@ -67,7 +68,9 @@ final class BundleRun {
     /** Reports on the second poll that shows a running VM, because the first may already be the final result. */
     private void tellEarly(Plan soFar) {
         if (soFar.vms() != null && ++seenRunning == 2) {
-            CliContext.current().err().println("stardust: the VM is running; the rest of " + shown + " is still loading");
+            CliContext.current()
+                    .err()
+                    .println("stardust: the VM is running; the rest of " + shown + " is still loading");
         }
     }
 

@@ -18,15 +18,25 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "clone",
         mixinStandardHelpOptions = true,
-        description = {"Start copies of a running VM or a snapshot.", "Each clone resumes from the same point in time."}, footer = "stardust clone web --count 3")
+        description = {"Start copies of a running VM or a snapshot.", "Each clone resumes from the same point in time."
+        },
+        footer = "stardust clone web --count 3")
 final class CloneCommand extends AskCommand<Plan> {
     @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
 
-    @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "Start this many clones (default: 1).")
+    @Option(
+            names = "--count",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Start this many clones (default: 1).")
     private int count;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "Name the clone; several clones are named NAME-1, NAME-2 and so on (default: the source's" + " name followed by -clone-N).")
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "Name the clone; several clones are named NAME-1, NAME-2 and so on (default: the source's"
+                    + " name followed by -clone-N).")
     private String name;
 
     @Option(

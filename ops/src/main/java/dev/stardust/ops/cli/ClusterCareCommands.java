@@ -33,7 +33,11 @@ final class ClusterCareCommands {
     @Command(
             name = "token",
             mixinStandardHelpOptions = true,
-            description = {"Print a token that lets nodes join the cluster.", "Keep it secret: anyone who has the token can get the full access of a cluster member."}, footer = "stardust cluster token --ttl 10m")
+            description = {
+                "Print a token that lets nodes join the cluster.",
+                "Keep it secret: anyone who has the token can get the full access of a cluster member."
+            },
+            footer = "stardust cluster token --ttl 10m")
     static final class Token extends AskCommand<Clusters.Token> {
         @Option(
                 names = "--ttl",
@@ -56,9 +60,12 @@ final class ClusterCareCommands {
     @Command(
             name = "secure",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Switch an unencrypted cluster to TLS.", "The hosts are switched one by one while VMs keep running. This cannot be undone. If the"
-+ " switch is interrupted, run the command again."}, footer = "stardust cluster secure")
+            description = {
+                "Switch an unencrypted cluster to TLS.",
+                "The hosts are switched one by one while VMs keep running. This cannot be undone. If the"
+                        + " switch is interrupted, run the command again."
+            },
+            footer = "stardust cluster secure")
     static final class Secure extends AskCommand<Clusters.Secured> {
         @Spec
         private CommandSpec command;
@@ -77,21 +84,28 @@ final class ClusterCareCommands {
         @Override
         void show(PrintWriter out, Clusters.Secured done) {
             out.println("hosts using TLS: " + String.join(", ", done.hosts()));
-            done.waiting().forEach(host -> out.println(host + " did not respond: start its node, then run 'stardust cluster secure' again"));
+            done.waiting()
+                    .forEach(host -> out.println(
+                            host + " did not respond: start its node, then run 'stardust cluster secure' again"));
         }
     }
 
     @Command(
             name = "backup",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Back up the cluster state to a file.", "The backup records the names and locations of everything in the cluster. It does not"
-+ " contain disk or memory data (chunks)."}, footer = "stardust cluster backup cluster.backup")
+            description = {
+                "Back up the cluster state to a file.",
+                "The backup records the names and locations of everything in the cluster. It does not"
+                        + " contain disk or memory data (chunks)."
+            },
+            footer = "stardust cluster backup cluster.backup")
     static final class Backup implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
-        @Parameters(paramLabel = "FILE", description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
+        @Parameters(
+                paramLabel = "FILE",
+                description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
         private Path file;
 
         @Override
@@ -99,7 +113,8 @@ final class ClusterCareCommands {
             if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isOne(file))) {
                 throw new CliException(
                         CliException.USAGE,
-                        "cannot write the backup to " + file + ": only a new file or an earlier backup can be written. Choose another file name");
+                        "cannot write the backup to " + file
+                                + ": only a new file or an earlier backup can be written. Choose another file name");
             }
             Clusters.Backup backup = node.client().ask(Clusters.BACKUP, null);
             write(file, backup);
@@ -125,7 +140,9 @@ final class ClusterCareCommands {
             Path whole = file.toAbsolutePath();
             if (Files.isDirectory(whole) || !Files.isDirectory(whole.getParent())) {
                 throw new CliException(
-                        CliException.USAGE, "cannot write the backup to " + file + ": it is a directory, or its parent directory does not exist");
+                        CliException.USAGE,
+                        "cannot write the backup to " + file
+                                + ": it is a directory, or its parent directory does not exist");
             }
             Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
             Path made = folder.resolve("backup");
@@ -160,7 +177,8 @@ final class ClusterCareCommands {
             Clusters.Recovery plan = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(false, backup), "");
             CliContext.current()
                     .out()
-                    .println("the cluster state will be rebuilt from " + (backup == null ? "the copy on " : "") + plan.from() + ", for the hosts " + String.join(", ", plan.hosts()));
+                    .println("the cluster state will be rebuilt from " + (backup == null ? "the copy on " : "")
+                            + plan.from() + ", for the hosts " + String.join(", ", plan.hosts()));
             CliContext.current()
                     .out()
                     .println(
@@ -170,7 +188,8 @@ final class ClusterCareCommands {
             if (!plan.away().isEmpty()) {
                 CliContext.current()
                         .out()
-                        .println("will be marked dead: " + String.join(", ", plan.away()) + "; MAKE SURE THAT THESE HOSTS ARE POWERED OFF, or VMs may run twice");
+                        .println("will be marked dead: " + String.join(", ", plan.away())
+                                + "; MAKE SURE THAT THESE HOSTS ARE POWERED OFF, or VMs may run twice");
             }
             plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
             plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
@@ -178,12 +197,16 @@ final class ClusterCareCommands {
                 return 0;
             }
             if (!yes && !Consent.isGiven("Continue?")) {
-                throw new CliException(CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
+                throw new CliException(
+                        CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
             }
             Clusters.Recovery made = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(true, backup), "");
             CliContext.current()
                     .out()
-                    .println("the cluster is available again" + (made.away().isEmpty() ? "" : "; remove hosts that will not return with 'stardust node rm HOST'"));
+                    .println("the cluster is available again"
+                            + (made.away().isEmpty()
+                                    ? ""
+                                    : "; remove hosts that will not return with 'stardust node rm HOST'"));
             return 0;
         }
     }
@@ -191,8 +214,12 @@ final class ClusterCareCommands {
     @Command(
             name = "recover",
             mixinStandardHelpOptions = true,
-            description = {"Rebuild the cluster after losing a majority of its voters.", "The remaining hosts form a working cluster again. Make sure that the missing hosts are"
-+ " powered off, or VMs may run twice."}, footer = "stardust cluster recover --dry-run")
+            description = {
+                "Rebuild the cluster after losing a majority of its voters.",
+                "The remaining hosts form a working cluster again. Make sure that the missing hosts are"
+                        + " powered off, or VMs may run twice."
+            },
+            footer = "stardust cluster recover --dry-run")
     static final class Recover extends Refounding {
         @Override
         public Integer call() throws IOException {
@@ -203,7 +230,8 @@ final class ClusterCareCommands {
     @Command(
             name = "restore",
             mixinStandardHelpOptions = true,
-            description = {"Replace the cluster state with a backup.", "Running VMs keep running."}, footer = "stardust cluster restore cluster.backup")
+            description = {"Replace the cluster state with a backup.", "Running VMs keep running."},
+            footer = "stardust cluster restore cluster.backup")
     static final class Restore extends Refounding {
         @Parameters(paramLabel = "FILE", description = "Backup file from 'stardust cluster backup'.")
         private Path file;
@@ -211,8 +239,8 @@ final class ClusterCareCommands {
         @Option(
                 names = "--data",
                 paramLabel = "FOLDER",
-                description =
-                        "Restore offline, for a node that cannot start because its cluster state is damaged: put" + " the backup into this data directory, and the node restores it at its next start.")
+                description = "Restore offline, for a node that cannot start because its cluster state is damaged: put"
+                        + " the backup into this data directory, and the node restores it at its next start.")
         private Path data;
 
         @Override
@@ -230,7 +258,8 @@ final class ClusterCareCommands {
                 return refound(backup);
             }
             if (!Files.exists(DataLayout.identity(data))) {
-                throw new CliException(CliException.NOT_FOUND, data + " is not the data directory of a node: check --data");
+                throw new CliException(
+                        CliException.NOT_FOUND, data + " is not the data directory of a node: check --data");
             }
             requireNoNode();
             Path pending = data.resolve(Clusters.Backup.PENDING);
@@ -239,7 +268,8 @@ final class ClusterCareCommands {
             }
             CliContext.current()
                     .out()
-                    .println("the node with data directory " + data + (dryRun ? " would restore" : " will restore") + " the backup of " + backup.made() + " for the whole cluster at its next start");
+                    .println("the node with data directory " + data + (dryRun ? " would restore" : " will restore")
+                            + " the backup of " + backup.made() + " for the whole cluster at its next start");
             CliContext.current()
                     .out()
                     .println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto cancel the restore, delete " + pending));
@@ -253,7 +283,8 @@ final class ClusterCareCommands {
                 if (lock.tryLock() == null) {
                     throw new CliException(
                             CliException.CONFLICT,
-                            "the node with data directory " + data + " is running: omit --data to restore the backup now");
+                            "the node with data directory " + data
+                                    + " is running: omit --data to restore the backup now");
                 }
             }
         }

@@ -13,7 +13,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "cluster",
         mixinStandardHelpOptions = true,
-        description = "Create, join, configure and back up a cluster.", footer = {"stardust cluster init", "stardust cluster status"},
+        description = "Create, join, configure and back up a cluster.",
+        footer = {"stardust cluster init", "stardust cluster status"},
         subcommands = {
             ClusterCommand.Init.class,
             ClusterCommand.Join.class,
@@ -26,9 +27,17 @@ import picocli.CommandLine.Parameters;
             ClusterCareCommands.Restore.class
         })
 final class ClusterCommand {
-    @Command(name = "init", mixinStandardHelpOptions = true, description = "Create a new cluster with this node as its first member.", footer = "stardust cluster init")
+    @Command(
+            name = "init",
+            mixinStandardHelpOptions = true,
+            description = "Create a new cluster with this node as its first member.",
+            footer = "stardust cluster init")
     static final class Init extends AskCommand<Made> {
-        @Option(names = "--secure", description = "Use TLS even if the node listens on loopback or was started with --insecure (default: TLS" + " in all other cases).")
+        @Option(
+                names = "--secure",
+                description =
+                        "Use TLS even if the node listens on loopback or was started with --insecure (default: TLS"
+                                + " in all other cases).")
         private boolean secure;
 
         private boolean tls;
@@ -42,11 +51,26 @@ final class ClusterCommand {
 
         @Override
         void show(PrintWriter out, Made cluster) {
-            out.println("cluster " + cluster.uuid() + " created. To add hosts, run: " + (tls ? "stardust cluster token, then on each other host: stardust cluster join --node ITS-ADDRESS" + " --token TOKEN " : "stardust cluster join --node OTHER ") + cluster.address());
+            out.println("cluster " + cluster.uuid() + " created. To add hosts, run: "
+                    + (tls
+                            ? "stardust cluster token, then on each other host: stardust cluster join --node ITS-ADDRESS"
+                                    + " --token TOKEN "
+                            : "stardust cluster join --node OTHER ")
+                    + cluster.address());
         }
     }
 
-    @Command(name = "join", mixinStandardHelpOptions = true, description = {"Join a node to an existing cluster.", "The node that joins is the one you connect to (see --node)."}, footer = {"stardust cluster join --token TOKEN 10.0.0.1:7700", "stardust cluster join --node 127.0.0.1:7710 127.0.0.1:7700"})
+    @Command(
+            name = "join",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Join a node to an existing cluster.",
+                "The node that joins is the one you connect to (see --node)."
+            },
+            footer = {
+                "stardust cluster join --token TOKEN 10.0.0.1:7700",
+                "stardust cluster join --node 127.0.0.1:7710 127.0.0.1:7700"
+            })
     static final class Join extends AskCommand<Made> {
         @Parameters(paramLabel = "MEMBER", description = "API address (HOST:PORT) of any node in the cluster.")
         private String member;
@@ -54,7 +78,8 @@ final class ClusterCommand {
         @Option(
                 names = "--token",
                 paramLabel = "TOKEN",
-                description = "Authenticate with this token from 'stardust cluster token'. Required if the cluster uses TLS.")
+                description =
+                        "Authenticate with this token from 'stardust cluster token'. Required if the cluster uses TLS.")
         private String token;
 
         @Override
@@ -68,7 +93,11 @@ final class ClusterCommand {
         }
     }
 
-    @Command(name = "status", mixinStandardHelpOptions = true, description = "Show the cluster's leader, hosts and replication status.", footer = "stardust cluster status")
+    @Command(
+            name = "status",
+            mixinStandardHelpOptions = true,
+            description = "Show the cluster's leader, hosts and replication status.",
+            footer = "stardust cluster status")
     static final class Status extends AskCommand<Cluster> {
         @Override
         Cluster ask(ApiClient client) {
@@ -77,7 +106,10 @@ final class ClusterCommand {
 
         @Override
         void show(PrintWriter out, Cluster s) {
-            out.println("cluster   " + s.uuid() + (s.switching() != null ? ", partly switched to TLS: run 'stardust cluster secure' to finish" : Boolean.TRUE.equals(s.tls()) ? ", with TLS" : ""));
+            out.println("cluster   " + s.uuid()
+                    + (s.switching() != null
+                            ? ", partly switched to TLS: run 'stardust cluster secure' to finish"
+                            : Boolean.TRUE.equals(s.tls()) ? ", with TLS" : ""));
             if (s.switching() != null) {
                 s.switching()
                         .forEach(host -> out.println("          " + host.host() + " "
@@ -85,12 +117,13 @@ final class ClusterCommand {
             }
             out.println("leader    " + s.leader() + (s.term() == 0 ? "" : "  (term " + s.term() + ")"));
             if (s.leader().equals(Nodes.NO_LEADER)) {
-                out.println(
-                        "          no majority of the voters is reachable, so this is the last known status: start" + " the nodes that are down, or see 'stardust cluster recover --help'");
+                out.println("          no majority of the voters is reachable, so this is the last known status: start"
+                        + " the nodes that are down, or see 'stardust cluster recover --help'");
             }
             out.println("hosts     " + s.alive() + " alive of " + s.hosts());
             if (s.full() != null && !s.full().isEmpty()) {
-                out.println("full      " + String.join(", ", s.full()) + ": no new VMs, volumes or replicas are placed there until disk space is freed");
+                out.println("full      " + String.join(", ", s.full())
+                        + ": no new VMs, volumes or replicas are placed there until disk space is freed");
             }
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");
             out.println("VMs       " + s.vms());
@@ -105,7 +138,8 @@ final class ClusterCommand {
                 out.println("copies    in place");
             } else if (s.copying() != null) {
                 s.copying()
-                        .forEach(host -> out.println("copies    " + host.host() + " has replicated " + host.percent() + " %" + (host.problem().isEmpty() ? "" : ": " + host.problem())));
+                        .forEach(host -> out.println("copies    " + host.host() + " has replicated " + host.percent()
+                                + " %" + (host.problem().isEmpty() ? "" : ": " + host.problem())));
             }
         }
     }

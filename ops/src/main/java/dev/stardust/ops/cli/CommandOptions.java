@@ -30,13 +30,15 @@ final class CommandOptions {
     @Option(
             names = "--env-file",
             paramLabel = "FILE",
-            description = "Read environment variables from a file, one per line. Lines that start with # are ignored." + " Repeatable.")
+            description = "Read environment variables from a file, one per line. Lines that start with # are ignored."
+                    + " Repeatable.")
     private List<Path> files = List.of();
 
     @Option(
             names = {"-w", "--workdir"},
             paramLabel = "DIR",
-            description = "Set the command's working directory in the guest (default: the image's for run, the user's" + " home directory for exec).")
+            description = "Set the command's working directory in the guest (default: the image's for run, the user's"
+                    + " home directory for exec).")
     private String folder;
 
     @Option(
@@ -93,7 +95,8 @@ final class CommandOptions {
         int equals = text.indexOf('=');
         String name = equals < 0 ? text : text.substring(0, equals);
         if (name.isEmpty()) {
-            throw new CliException(CliException.USAGE, "an environment variable must be NAME=TEXT or NAME, not '" + text + "'");
+            throw new CliException(
+                    CliException.USAGE, "an environment variable must be NAME=TEXT or NAME, not '" + text + "'");
         }
         if (equals >= 0) {
             into.put(name, text.substring(equals + 1));

@@ -10,7 +10,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "console",
         mixinStandardHelpOptions = true,
-        description = {"Connect this terminal to a VM's console.", "Press Ctrl-] to disconnect; the VM keeps running."}, footer = "stardust console web")
+        description = {"Connect this terminal to a VM's console.", "Press Ctrl-] to disconnect; the VM keeps running."},
+        footer = "stardust console web")
 final class ConsoleCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -26,7 +27,8 @@ final class ConsoleCommand implements Callable<Integer> {
         if (!Terminal.isTerminal(0) || !Terminal.isTerminal(1)) {
             throw new CliException(
                     CliException.USAGE,
-                    "the console needs a terminal on standard input and output: to only read it, use 'stardust" + " logs -f " + vm + "'");
+                    "the console needs a terminal on standard input and output: to only read it, use 'stardust"
+                            + " logs -f " + vm + "'");
         }
         return new ConsoleSession(node.client(), vm, serial).run();
     }

@@ -50,7 +50,11 @@ final class ConsoleSession {
                 // Print the banner only now: a user who sees it may press Ctrl-C, which must reach the guest.
                 say(out, "[console of " + vm + ": press Ctrl-] to disconnect]\r\n");
                 boolean left = converse(terminal, out);
-                say(out, left ? "\r\n[disconnected from the console of " + vm + "]\r\n" : "\r\n[the console was closed]\r\n");
+                say(
+                        out,
+                        left
+                                ? "\r\n[disconnected from the console of " + vm + "]\r\n"
+                                : "\r\n[the console was closed]\r\n");
             } finally {
                 terminal.setAttributes(before);
             }

@@ -24,9 +24,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "cp",
         mixinStandardHelpOptions = true,
-        description = {"Copy files between this machine and a VM, or between VMs.", "The VM must run the guest agent. If TARGET is an existing directory, SOURCE is copied into"
-+ " it; otherwise the copy is named TARGET. A SOURCE that ends in /. copies only the"
-+ " directory's contents. Each file is copied completely or not at all."}, footer = {"stardust cp index.html web:/var/www/", "stardust cp web:/var/log ./logs"})
+        description = {
+            "Copy files between this machine and a VM, or between VMs.",
+            "The VM must run the guest agent. If TARGET is an existing directory, SOURCE is copied into"
+                    + " it; otherwise the copy is named TARGET. A SOURCE that ends in /. copies only the"
+                    + " directory's contents. Each file is copied completely or not at all."
+        },
+        footer = {"stardust cp index.html web:/var/www/", "stardust cp web:/var/log ./logs"})
 final class CopyCommand implements Callable<Integer> {
     private static final Pattern IN_GUEST = Pattern.compile("([a-z0-9-]{1,40}):(.+)", Pattern.DOTALL);
     private static final String STREAM = "-";
@@ -36,7 +40,8 @@ final class CopyCommand implements Callable<Integer> {
 
     @Option(
             names = {"-a", "--archive"},
-            description = "Preserve numeric owners and groups. If TARGET is -, write a tar archive even for a single" + " file.")
+            description = "Preserve numeric owners and groups. If TARGET is -, write a tar archive even for a single"
+                    + " file.")
     private boolean archive;
 
     @Option(
@@ -46,19 +51,22 @@ final class CopyCommand implements Callable<Integer> {
 
     @Option(
             names = {"-r", "--recursive"},
-            description = "Copy the contents of the SOURCE directory instead of the directory itself, like SOURCE/. does.")
+            description =
+                    "Copy the contents of the SOURCE directory instead of the directory itself, like SOURCE/. does.")
     private boolean contents;
 
     @Parameters(
             index = "0",
             paramLabel = "SOURCE",
-            description = "Local path, VM:/path, or - for standard input (a tar archive if TARGET is a directory," + " else the file's content).")
+            description = "Local path, VM:/path, or - for standard input (a tar archive if TARGET is a directory,"
+                    + " else the file's content).")
     private String source;
 
     @Parameters(
             index = "1",
             paramLabel = "TARGET",
-            description = "Local path, VM:/path, or - for standard output (a tar archive if SOURCE is a directory," + " else the file's content).")
+            description = "Local path, VM:/path, or - for standard output (a tar archive if SOURCE is a directory,"
+                    + " else the file's content).")
     private String target;
 
     @Spec

@@ -21,9 +21,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deploy",
         mixinStandardHelpOptions = true,
-        description = {"Create or update the VMs described in a deployment file.", "When you deploy a file again, VMs that already match it are left alone. The others are"
-+ " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
-+ " happen."}, footer = {"stardust deploy shop.yaml", "stardust deploy --dry-run --prune shop.yaml"})
+        description = {
+            "Create or update the VMs described in a deployment file.",
+            "When you deploy a file again, VMs that already match it are left alone. The others are"
+                    + " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
+                    + " happen."
+        },
+        footer = {"stardust deploy shop.yaml", "stardust deploy --dry-run --prune shop.yaml"})
 final class DeployCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -37,7 +41,8 @@ final class DeployCommand implements Callable<Integer> {
     @Option(
             names = "--plan",
             paramLabel = "ID",
-            description = "Apply a plan saved by 'stardust plan' instead of a file. Nothing is changed if the plan is" + " out of date.")
+            description = "Apply a plan saved by 'stardust plan' instead of a file. Nothing is changed if the plan is"
+                    + " out of date.")
     private String planned;
 
     @Option(names = "--dry-run", description = "Show what would happen to each VM, and change nothing.")
@@ -59,7 +64,9 @@ final class DeployCommand implements Callable<Integer> {
         if (planned == null
                 ? file == null
                 : file != null || dryRun || !options.query().isEmpty()) {
-            throw new CliException(CliException.USAGE, "deploy needs either a FILE, or --plan ID without --dry-run, --prune and --fresh-disk");
+            throw new CliException(
+                    CliException.USAGE,
+                    "deploy needs either a FILE, or --plan ID without --dry-run, --prune and --fresh-disk");
         }
         ApiClient client = node.client();
         if (planned != null) {
@@ -116,15 +123,25 @@ final class DeployCommand implements Callable<Integer> {
     private static void announce(PrintWriter err, Change change) {
         String vm = change.vm();
         if (change.olderImage()) {
-            err.println("the image of " + vm + " has changed, but " + vm + " keeps its current disk: '--fresh-disk " + vm + "' switches to the new image and discards the data that the VM wrote");
+            err.println("the image of " + vm + " has changed, but " + vm + " keeps its current disk: '--fresh-disk "
+                    + vm + "' switches to the new image and discards the data that the VM wrote");
         }
         switch (change.change()) {
             case "restart" ->
-                err.println("restarting " + vm + (change.differences().isEmpty() ? "" : " (changed: " + String.join(", ", change.differences()) + ")") + (change.freshDisk() ? " with a fresh disk; the data on its old disk is lost" : "; it keeps its disk"));
+                err.println("restarting " + vm
+                        + (change.differences().isEmpty()
+                                ? ""
+                                : " (changed: " + String.join(", ", change.differences()) + ")")
+                        + (change.freshDisk()
+                                ? " with a fresh disk; the data on its old disk is lost"
+                                : "; it keeps its disk"));
             case "gone" ->
-                err.println(vm + " is no longer in the file and is left unchanged: stop it with --prune, or remove it with" + " 'stardust rm " + vm + "'");
+                err.println(
+                        vm + " is no longer in the file and is left unchanged: stop it with --prune, or remove it with"
+                                + " 'stardust rm " + vm + "'");
             case "stop" ->
-                err.println("stopping " + vm + ", which is no longer in the file: remove it with 'stardust rm " + vm + "'");
+                err.println(
+                        "stopping " + vm + ", which is no longer in the file: remove it with 'stardust rm " + vm + "'");
             default -> {}
         }
     }

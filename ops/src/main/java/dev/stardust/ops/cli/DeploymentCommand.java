@@ -21,7 +21,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deployment",
         mixinStandardHelpOptions = true,
-        description = "List, scale, roll back and remove deployments.", footer = "stardust deployment ls",
+        description = "List, scale, roll back and remove deployments.",
+        footer = "stardust deployment ls",
         subcommands = {
             DeploymentCommand.Ls.class,
             DeploymentCommand.Inspect.class,
@@ -38,7 +39,12 @@ final class DeploymentCommand {
         String name;
     }
 
-    @Command(name = "ls", aliases = "list", mixinStandardHelpOptions = true, description = "List deployments.", footer = "stardust deployment ls")
+    @Command(
+            name = "ls",
+            aliases = "list",
+            mixinStandardHelpOptions = true,
+            description = "List deployments.",
+            footer = "stardust deployment ls")
     static final class Ls extends AskCommand<Summary[]> {
         @Override
         Summary[] ask(ApiClient client) {
@@ -66,7 +72,8 @@ final class DeploymentCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Show a deployment's VMs, their revisions and its file.", footer = "stardust deployment inspect shop")
+            description = "Show a deployment's VMs, their revisions and its file.",
+            footer = "stardust deployment inspect shop")
     static final class Inspect extends OnOne<Details> {
         @Override
         Details ask(ApiClient client) {
@@ -114,7 +121,11 @@ final class DeploymentCommand {
     @Command(
             name = "history",
             mixinStandardHelpOptions = true,
-            description = {"List the last ten revisions of a deployment.", "With -o json, the output includes the deployment file of each revision."}, footer = "stardust deployment history shop")
+            description = {
+                "List the last ten revisions of a deployment.",
+                "With -o json, the output includes the deployment file of each revision."
+            },
+            footer = "stardust deployment history shop")
     static final class History extends OnOne<List<Version>> {
         @Override
         List<Version> ask(ApiClient client) {
@@ -153,11 +164,18 @@ final class DeploymentCommand {
     @Command(
             name = "scale",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Change the number of VMs in a deployment.", "The new counts apply until the file is deployed again. Surplus VMs are stopped and keep"
-+ " their disks."}, footer = "stardust deployment scale shop front=5")
+            description = {
+                "Change the number of VMs in a deployment.",
+                "The new counts apply until the file is deployed again. Surplus VMs are stopped and keep"
+                        + " their disks."
+            },
+            footer = "stardust deployment scale shop front=5")
     static final class Scale extends Deploying {
-        @Parameters(index = "1..*", arity = "1..*", paramLabel = "ENTRY=COUNT", description = "Name of an entry under 'vms' in the deployment file, and its new number of VMs.")
+        @Parameters(
+                index = "1..*",
+                arity = "1..*",
+                paramLabel = "ENTRY=COUNT",
+                description = "Name of an entry under 'vms' in the deployment file, and its new number of VMs.")
         private Map<String, Integer> counts;
 
         @Override
@@ -169,7 +187,11 @@ final class DeploymentCommand {
     @Command(
             name = "rollback",
             mixinStandardHelpOptions = true,
-            description = {"Roll a deployment back to an earlier revision.", "VMs that are not part of that revision are stopped."}, footer = {"stardust deployment rollback shop", "stardust deployment rollback shop 3"})
+            description = {
+                "Roll a deployment back to an earlier revision.",
+                "VMs that are not part of that revision are stopped."
+            },
+            footer = {"stardust deployment rollback shop", "stardust deployment rollback shop 3"})
     static final class Rollback extends Deploying {
         @Parameters(
                 index = "1",
@@ -187,12 +209,19 @@ final class DeploymentCommand {
     @Command(
             name = "quota",
             mixinStandardHelpOptions = true,
-            description = {"Show or set a deployment's limits on VMs and memory.", "You can set a quota before the deployment exists."}, footer = "stardust deployment quota shop --vms 10 --memory 8GiB")
+            description = {
+                "Show or set a deployment's limits on VMs and memory.",
+                "You can set a quota before the deployment exists."
+            },
+            footer = "stardust deployment quota shop --vms 10 --memory 8GiB")
     static final class Quota extends OnOne<Limits> {
         @Option(names = "--vms", paramLabel = "N", description = "Limit the number of VMs. 0 removes the limit.")
         private Integer vms;
 
-        @Option(names = "--memory", paramLabel = "SIZE", description = "Limit the total memory of the VMs, such as 8GiB. 0 removes the limit.")
+        @Option(
+                names = "--memory",
+                paramLabel = "SIZE",
+                description = "Limit the total memory of the VMs, such as 8GiB. 0 removes the limit.")
         private String memory;
 
         @Override
@@ -212,7 +241,8 @@ final class DeploymentCommand {
         }
 
         static String words(Limits limits) {
-            return (limits.vms() == 0 ? "unlimited" : "at most " + limits.vms()) + " VMs, " + (limits.memoryMib() == 0 ? "unlimited memory" : "at most " + limits.memoryMib() + " MiB");
+            return (limits.vms() == 0 ? "unlimited" : "at most " + limits.vms()) + " VMs, "
+                    + (limits.memoryMib() == 0 ? "unlimited memory" : "at most " + limits.memoryMib() + " MiB");
         }
 
         @Override
@@ -224,7 +254,8 @@ final class DeploymentCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove a deployment with its VMs, their disks and its history.", "Volumes are kept."}, footer = "stardust deployment rm --force shop")
+            description = {"Remove a deployment with its VMs, their disks and its history.", "Volumes are kept."},
+            footer = "stardust deployment rm --force shop")
     static final class Remove extends OnOne<Named> {
         @Option(
                 names = {"-f", "--force"},

@@ -24,7 +24,8 @@ final class DiskOption {
             } else {
                 throw new CliException(
                         CliException.USAGE,
-                        "--disk must be IMAGE, optionally followed by ,readonly ,limit=100MiB/s or ,iops=1000, not '" + text + "'");
+                        "--disk must be IMAGE, optionally followed by ,readonly ,limit=100MiB/s or ,iops=1000, not '"
+                                + text + "'");
             }
         }
         return disk;

@@ -19,7 +19,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "drain",
         mixinStandardHelpOptions = true,
-        description = {"Migrate all running VMs off a host.", "No new VMs are placed on the host until you run 'stardust node ready'."}, footer = "stardust drain node-2 --watch")
+        description = {
+            "Migrate all running VMs off a host.",
+            "No new VMs are placed on the host until you run 'stardust node ready'."
+        },
+        footer = "stardust drain node-2 --watch")
 final class DrainCommand extends AskCommand<Drain> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -29,7 +33,8 @@ final class DrainCommand extends AskCommand<Drain> {
     @Option(
             names = "--deadline",
             paramLabel = "TIME",
-            description = "Shut down the VMs that are still on the host after this time, such as 90s, 10m or 1h" + " (default: they keep running).")
+            description = "Shut down the VMs that are still on the host after this time, such as 90s, 10m or 1h"
+                    + " (default: they keep running).")
     private String deadline;
 
     @Option(
@@ -54,7 +59,8 @@ final class DrainCommand extends AskCommand<Drain> {
             LockSupport.parkNanos(LOOK_NS);
             Drain before = drain;
             drain = client.ask(Nodes.DRAINING, null, host);
-            goneUnseen(before, drain).forEach(vm -> CliContext.current().err().println(Printable.of(vm + " has left the host")));
+            goneUnseen(before, drain)
+                    .forEach(vm -> CliContext.current().err().println(Printable.of(vm + " has left the host")));
         }
         if (watch) {
             requireNoneLost(client, were);
@@ -78,7 +84,8 @@ final class DrainCommand extends AskCommand<Drain> {
         if (drain.deadline() == null && all(drain, "rests", "stays", "stuck")) {
             throw new CliException(
                     CliException.REFUSED,
-                    "VMs that cannot be migrated are still running on " + drain.host() + ": stop them, or set a --deadline");
+                    "VMs that cannot be migrated are still running on " + drain.host()
+                            + ": stop them, or set a --deadline");
         }
     }
 
@@ -98,7 +105,8 @@ final class DrainCommand extends AskCommand<Drain> {
                 .filter(moved::contains)
                 .collect(Collectors.joining(", "));
         if (!lost.isEmpty()) {
-            throw new CliException(CliException.REFUSED, lost + " moved to a host that has since died: see 'stardust ps'");
+            throw new CliException(
+                    CliException.REFUSED, lost + " moved to a host that has since died: see 'stardust ps'");
         }
     }
 

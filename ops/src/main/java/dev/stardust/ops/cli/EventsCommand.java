@@ -21,7 +21,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "events",
         mixinStandardHelpOptions = true,
-        description = "Show cluster events and who caused them.", footer = {"stardust events --follow", "stardust events web"})
+        description = "Show cluster events and who caused them.",
+        footer = {"stardust events --follow", "stardust events web"})
 final class EventsCommand implements Callable<Integer> {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -34,7 +35,10 @@ final class EventsCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Parameters(paramLabel = "NAME", arity = "0..1", description = "Show only the events of this VM, host or deployment (default: all events).")
+    @Parameters(
+            paramLabel = "NAME",
+            arity = "0..1",
+            description = "Show only the events of this VM, host or deployment (default: all events).")
     private String name = "";
 
     @Option(
@@ -65,7 +69,8 @@ final class EventsCommand implements Callable<Integer> {
         }
         page.silent().forEach(host -> CliContext.current()
                 .err()
-                .println("the events of " + host + " are missing: the host is unreachable or runs an older version of Stardust"));
+                .println("the events of " + host
+                        + " are missing: the host is unreachable or runs an older version of Stardust"));
         if (all.isEmpty() && !name.isEmpty() && page.silent().isEmpty()) {
             spec.commandLine()
                     .getErr()

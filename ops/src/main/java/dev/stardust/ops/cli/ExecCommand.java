@@ -15,10 +15,15 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "exec",
         mixinStandardHelpOptions = true,
-        description = {"Run a command in a running VM.", "The VM must run the guest agent. The command gets the VM's environment, and runs as root"
-+ " in root's home directory unless -u or -w is given.", "The exit code is that of the command, or 128 plus the signal number if a signal killed it."
-+ " It is 127 if the command was not found, 126 if it could not be run, and 125 for any other"
-+ " error."}, footer = {"stardust exec web cat /etc/os-release", "stardust exec -it web sh"})
+        description = {
+            "Run a command in a running VM.",
+            "The VM must run the guest agent. The command gets the VM's environment, and runs as root"
+                    + " in root's home directory unless -u or -w is given.",
+            "The exit code is that of the command, or 128 plus the signal number if a signal killed it."
+                    + " It is 127 if the command was not found, 126 if it could not be run, and 125 for any other"
+                    + " error."
+        },
+        footer = {"stardust exec web cat /etc/os-release", "stardust exec -it web sh"})
 final class ExecCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -34,7 +39,11 @@ final class ExecCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Parameters(index = "1..*", arity = "1..*", paramLabel = "COMMAND", description = "Program to run, and its arguments.")
+    @Parameters(
+            index = "1..*",
+            arity = "1..*",
+            paramLabel = "COMMAND",
+            description = "Program to run, and its arguments.")
     private List<String> command;
 
     @Spec

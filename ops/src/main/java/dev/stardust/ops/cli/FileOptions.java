@@ -15,7 +15,8 @@ final class FileOptions {
             names = "--fresh-disk",
             paramLabel = "VM",
             split = ",",
-            description = "Recreate this VM's disks from their images. All data that the VM wrote to them is lost." + " Repeatable.")
+            description = "Recreate this VM's disks from their images. All data that the VM wrote to them is lost."
+                    + " Repeatable.")
     private List<String> freshDisks = List.of();
 
     String query() {

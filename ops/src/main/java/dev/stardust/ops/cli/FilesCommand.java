@@ -24,10 +24,13 @@ import picocli.CommandLine.Parameters;
         name = "files",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description =
-                {"Store and read file trees in a local chunk store.", "Each file is stored separately: small files are packed together, and identical data is"
-+ " stored once. A tree is an image of kind 'files', so 'image ls', 'stats', 'scrub', 'rm' and"
-+ " 'gc' also apply to it."}, footer = "stardust files import --store ./store ./site",
+        description = {
+            "Store and read file trees in a local chunk store.",
+            "Each file is stored separately: small files are packed together, and identical data is"
+                    + " stored once. A tree is an image of kind 'files', so 'image ls', 'stats', 'scrub', 'rm' and"
+                    + " 'gc' also apply to it."
+        },
+        footer = "stardust files import --store ./store ./site",
         subcommands = {
             FilesCommand.Import.class,
             FilesCommand.ListFiles.class,
@@ -40,12 +43,18 @@ final class FilesCommand {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Import a directory or archive as a file tree.", "SOURCE is a directory, a tar archive (plain, gzip or zstd), an OCI image layout or the"
-+ " output of 'docker save'. Owners, modes, times, links, devices and extended attributes are"
-+ " preserved."}, footer = "stardust files import --store ./store --name site ./public")
+            description = {
+                "Import a directory or archive as a file tree.",
+                "SOURCE is a directory, a tar archive (plain, gzip or zstd), an OCI image layout or the"
+                        + " output of 'docker save'. Owners, modes, times, links, devices and extended attributes are"
+                        + " preserved."
+            },
+            footer = "stardust files import --store ./store --name site ./public")
     static final class Import extends StoreAction {
-        @Option(names = "--name", paramLabel = "NAME", description = "Name the new image (default: the name of SOURCE).")
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "Name the new image (default: the name of SOURCE).")
         private String name;
 
         @Parameters(paramLabel = "SOURCE", description = "Directory or archive to import.")
@@ -61,7 +70,8 @@ final class FilesCommand {
                     ? name
                     : full.getFileName().toString().replaceFirst("\\.(tgz|tar|tar\\.(gz|zst))$", "");
             if (image == null) {
-                throw new CliException(CliException.USAGE, "cannot derive an image name from " + source + ": set one with --name");
+                throw new CliException(
+                        CliException.USAGE, "cannot derive an image name from " + source + ": set one with --name");
             }
             ImportResult result = local.importFiles(image, full);
             out().printf(
@@ -78,7 +88,11 @@ final class FilesCommand {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = {"List the files in a tree.", "The columns are type and mode, owner, group, size in bytes, modification time and path."}, footer = "stardust files ls --store ./store site /css")
+            description = {
+                "List the files in a tree.",
+                "The columns are type and mode, owner, group, size in bytes, modification time and path."
+            },
+            footer = "stardust files ls --store ./store site /css")
     static final class ListFiles extends StoreAction {
         private static final DateTimeFormatter TIME =
                 DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss").withZone(ZoneOffset.UTC);
@@ -86,7 +100,11 @@ final class FilesCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = "Name of the file tree image.")
         private String name;
 
-        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "List only this file or directory (default: the whole tree).")
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "PATH",
+                description = "List only this file or directory (default: the whole tree).")
         private String path;
 
         @Override
@@ -120,10 +138,17 @@ final class FilesCommand {
     @Command(
             name = "cat",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Write a file from a tree to standard output.", "With --hash, the file is looked up in all trees of the store."}, footer = "stardust files cat --store ./store site /index.html")
+            description = {
+                "Write a file from a tree to standard output.",
+                "With --hash, the file is looked up in all trees of the store."
+            },
+            footer = "stardust files cat --store ./store site /index.html")
     static final class Cat extends StoreAction {
-        @Option(names = "--hash", paramLabel = "HEX", description = "Find the file by its BLAKE3 hash instead of NAME and PATH. Works for files up to 16 KiB.")
+        @Option(
+                names = "--hash",
+                paramLabel = "HEX",
+                description =
+                        "Find the file by its BLAKE3 hash instead of NAME and PATH. Works for files up to 16 KiB.")
         private String hash;
 
         @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = "Name of the file tree image.")
@@ -158,7 +183,11 @@ final class FilesCommand {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = {"Export a file tree as a tar archive.", "To restore all metadata, unpack it with 'tar --xattrs --xattrs-include=*'."}, footer = "stardust files export --store ./store site site.tar")
+            description = {
+                "Export a file tree as a tar archive.",
+                "To restore all metadata, unpack it with 'tar --xattrs --xattrs-include=*'."
+            },
+            footer = "stardust files export --store ./store site site.tar")
     static final class Export extends StoreAction {
         @Parameters(index = "0", paramLabel = "NAME", description = "Name of the file tree image.")
         private String name;

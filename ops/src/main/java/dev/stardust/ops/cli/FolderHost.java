@@ -34,7 +34,8 @@ final class FolderHost {
         if (!isHere(client, Path.of(folder.toString()))) {
             throw refused(
                     folder,
-                    "the node at " + client.address() + " runs on another machine or may not read it. Run this command on the node's host");
+                    "the node at " + client.address()
+                            + " runs on another machine or may not read it. Run this command on the node's host");
         }
         String here = client.ask(Nodes.SELF, null).name();
         Object wanted = vm.putIfAbsent("host", here);
@@ -46,7 +47,8 @@ final class FolderHost {
     private static CliException refused(Object folder, String why) {
         return new CliException(
                 CliException.REFUSED,
-                "cannot share the directory " + folder + ": it is on this machine, but " + why + ", or use a volume ('-v NAME:/path') and 'stardust cp'");
+                "cannot share the directory " + folder + ": it is on this machine, but " + why
+                        + ", or use a volume ('-v NAME:/path') and 'stardust cp'");
     }
 
     /**
@@ -65,9 +67,11 @@ final class FolderHost {
             }
             return false;
         } catch (NoSuchFileException e) {
-            throw new CliException(CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");
+            throw new CliException(
+                    CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");
         } catch (IOException e) {
-            throw new CliException(CliException.NOT_FOUND, "cannot read the directory " + folder + ": " + e.getMessage());
+            throw new CliException(
+                    CliException.NOT_FOUND, "cannot read the directory " + folder + ": " + e.getMessage());
         }
     }
 }

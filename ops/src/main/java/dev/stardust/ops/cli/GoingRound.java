@@ -24,7 +24,8 @@ final class GoingRound implements Consumer<Going> {
             return;
         }
         told = now;
-        err.println("round " + now.round() + " is at " + now.percent() + " %, about " + Units.duration(now.leftMs()) + " left");
+        err.println("round " + now.round() + " is at " + now.percent() + " %, about " + Units.duration(now.leftMs())
+                + " left");
         err.flush();
     }
 }

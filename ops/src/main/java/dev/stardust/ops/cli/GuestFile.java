@@ -151,7 +151,9 @@ final class GuestFile {
             long offset = answer.offset();
             byte[] data = answer.data();
             if (offset < at || offset > size - data.length || (data.length == 0 && offset != size)) {
-                throw new CliException(CliException.INTERNAL, "the node sent an invalid part of the file, at offset " + offset + " of " + size + " bytes");
+                throw new CliException(
+                        CliException.INTERNAL,
+                        "the node sent an invalid part of the file, at offset " + offset + " of " + size + " bytes");
             }
             if (data.length > 0) {
                 part.at(offset, data);

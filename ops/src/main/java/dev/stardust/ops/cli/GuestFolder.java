@@ -72,7 +72,10 @@ final class GuestFolder {
         if (end.code() != 0 || !end.error().isEmpty()) {
             throw new CliException(
                     CliException.REFUSED,
-                    program + " failed in VM " + vm + " with exit code " + end.code() + ": " + (end.error().isEmpty() ? errors.toString(StandardCharsets.UTF_8).strip() : end.error()));
+                    program + " failed in VM " + vm + " with exit code " + end.code() + ": "
+                            + (end.error().isEmpty()
+                                    ? errors.toString(StandardCharsets.UTF_8).strip()
+                                    : end.error()));
         }
     }
 }

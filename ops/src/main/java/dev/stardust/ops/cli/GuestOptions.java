@@ -14,19 +14,26 @@ final class GuestOptions {
             description = "Override the image's entrypoint. The arguments after IMAGE are passed to this program.")
     private String entrypoint;
 
-    @Option(names = "--hostname", paramLabel = "NAME", description = "Set the guest's host name (default: the VM's name).")
+    @Option(
+            names = "--hostname",
+            paramLabel = "NAME",
+            description = "Set the guest's host name (default: the VM's name).")
     private String hostname;
 
     @Option(
             names = "--add-host",
             paramLabel = "NAME:ADDRESS",
-            description = "Add an entry to the guest's /etc/hosts. The address host-gateway stands for the guest's" + " default gateway. Repeatable.")
+            description = "Add an entry to the guest's /etc/hosts. The address host-gateway stands for the guest's"
+                    + " default gateway. Repeatable.")
     private List<String> hosts = List.of();
 
     @Option(names = "--dns", paramLabel = "ADDRESS", description = "Set a DNS server for the guest. Repeatable.")
     private List<String> dns = List.of();
 
-    @Option(names = "--read-only", description = "Make the root file system read-only for the command. Volumes and --tmpfs mounts stay writable.")
+    @Option(
+            names = "--read-only",
+            description =
+                    "Make the root file system read-only for the command. Volumes and --tmpfs mounts stay writable.")
     private boolean readOnly;
 
     @Option(
@@ -35,7 +42,9 @@ final class GuestOptions {
             description = "Mount a tmpfs, with optional mount options such as size=64m,exec. Repeatable.")
     private List<String> tmpfs = List.of();
 
-    @Option(names = "--init", description = "Accepted for Docker compatibility. The guest always has an init process that reaps orphans.")
+    @Option(
+            names = "--init",
+            description = "Accepted for Docker compatibility. The guest always has an init process that reaps orphans.")
     private boolean init;
 
     @Option(
@@ -59,8 +68,8 @@ final class GuestOptions {
     @Option(
             names = "--disk-size",
             paramLabel = "SIZE",
-            description =
-                    "Set the size of the first disk, such as 20GiB. Only written data uses space (default: the" + " image's size, but at least 10GiB if its root file system can grow).")
+            description = "Set the size of the first disk, such as 20GiB. Only written data uses space (default: the"
+                    + " image's size, but at least 10GiB if its root file system can grow).")
     private String diskSize;
 
     /** Whether any of these options was given. */
@@ -76,7 +85,8 @@ final class GuestOptions {
             List<String> command = new ArrayList<>(entrypoint.isEmpty() ? List.of() : List.of(entrypoint));
             command.addAll(words);
             if (command.isEmpty()) {
-                throw new CliException(CliException.USAGE, "--entrypoint '' leaves nothing to run: add a COMMAND after the image");
+                throw new CliException(
+                        CliException.USAGE, "--entrypoint '' leaves nothing to run: add a COMMAND after the image");
             }
             vm.put("command", command);
         } else if (!words.isEmpty()) {
@@ -100,7 +110,9 @@ final class GuestOptions {
         for (String text : texts) {
             String[] parts = text.split(between, 2);
             if (parts[0].isEmpty() || (both && parts.length == 1)) {
-                throw new CliException(CliException.USAGE, option + " must be " + (both ? "NAME:ADDRESS" : "NAME or NAME=TEXT") + ", not '" + text + "'");
+                throw new CliException(
+                        CliException.USAGE,
+                        option + " must be " + (both ? "NAME:ADDRESS" : "NAME or NAME=TEXT") + ", not '" + text + "'");
             }
             pairs.put(parts[0], parts.length == 1 ? "" : parts[1]);
         }

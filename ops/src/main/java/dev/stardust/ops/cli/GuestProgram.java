@@ -97,7 +97,10 @@ final class GuestProgram implements AgentCommand.Program {
         if (how.code() == 0 && how.error().isEmpty()) {
             return "";
         }
-        return "in VM " + vm + ": " + (!how.error().isEmpty() ? how.error() : said.isEmpty() ? "the guest agent exited with code " + how.code() : said);
+        return "in VM " + vm + ": "
+                + (!how.error().isEmpty()
+                        ? how.error()
+                        : said.isEmpty() ? "the guest agent exited with code " + how.code() : said);
     }
 
     @Override

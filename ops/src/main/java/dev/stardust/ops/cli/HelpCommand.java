@@ -9,9 +9,16 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /** Unlike picocli's own help command, this one follows nested commands and short forms. */
-@Command(name = "help", mixinStandardHelpOptions = true, description = "Show the help of a command.", footer = "stardust help volume create")
+@Command(
+        name = "help",
+        mixinStandardHelpOptions = true,
+        description = "Show the help of a command.",
+        footer = "stardust help volume create")
 final class HelpCommand implements Callable<Integer> {
-    @Parameters(paramLabel = "COMMAND", arity = "0..*", description = "Command to describe, such as 'volume create' (default: list all commands).")
+    @Parameters(
+            paramLabel = "COMMAND",
+            arity = "0..*",
+            description = "Command to describe, such as 'volume create' (default: list all commands).")
     private List<String> names = List.of();
 
     @Spec
@@ -23,7 +30,8 @@ final class HelpCommand implements Callable<Integer> {
         for (String name : ShortForms.spelledOut(names.toArray(String[]::new))) {
             CommandLine subcommand = command.getSubcommands().get(name);
             if (subcommand == null) {
-                throw new CliException(CliException.USAGE, Suggestions.unknownCommand(command, String.join(" ", names), name));
+                throw new CliException(
+                        CliException.USAGE, Suggestions.unknownCommand(command, String.join(" ", names), name));
             }
             command = subcommand;
         }

@@ -11,7 +11,11 @@ import picocli.CommandLine.Parameters;
 final class HostCommands {
     private HostCommands() {}
 
-    @Command(name = "ready", mixinStandardHelpOptions = true, description = "End a drain, so that the host accepts VMs again.", footer = "stardust node ready node-2")
+    @Command(
+            name = "ready",
+            mixinStandardHelpOptions = true,
+            description = "End a drain, so that the host accepts VMs again.",
+            footer = "stardust node ready node-2")
     static final class Ready extends AskCommand<Named> {
         @Parameters(paramLabel = "HOST", description = "Name of the host.")
         private String host;
@@ -30,8 +34,12 @@ final class HostCommands {
     @Command(
             name = "leave",
             mixinStandardHelpOptions = true,
-            description = {"Remove a running node from the cluster.", "The node that leaves is the one you connect to (see --node). Its chunks and its Raft vote"
-+ " move to other nodes first, and then it exits."}, footer = "stardust node leave --node 10.0.0.2:7700")
+            description = {
+                "Remove a running node from the cluster.",
+                "The node that leaves is the one you connect to (see --node). Its chunks and its Raft vote"
+                        + " move to other nodes first, and then it exits."
+            },
+            footer = "stardust node leave --node 10.0.0.2:7700")
     static final class Leave extends AskCommand<Named> {
         @Parameters(arity = "0..1", hidden = true)
         private String host;
@@ -41,18 +49,24 @@ final class HostCommands {
             if (host != null) {
                 throw new CliException(
                         CliException.USAGE,
-                        "'node leave' takes no host name: choose the node with --node HOST:PORT, using its address" + " from 'stardust node ls'");
+                        "'node leave' takes no host name: choose the node with --node HOST:PORT, using its address"
+                                + " from 'stardust node ls'");
             }
             return Jobs.run(client, Nodes.LEAVE, null, "chunks", state -> {});
         }
 
         @Override
         void show(PrintWriter out, Named answer) {
-            out.println(answer.name() + " has left the cluster; you can delete its data directory once its node has exited");
+            out.println(answer.name()
+                    + " has left the cluster; you can delete its data directory once its node has exited");
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = "Remove a permanently lost host from the cluster.", footer = "stardust node rm node-2")
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = "Remove a permanently lost host from the cluster.",
+            footer = "stardust node rm node-2")
     static final class Remove extends AskCommand<Nodes.Removed> {
         @Parameters(paramLabel = "HOST", description = "Name of the host.")
         private String host;

@@ -23,7 +23,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "build",
         mixinStandardHelpOptions = true,
-        description = {"Build a bootable Debian or BusyBox image.", "The image is built on this machine and then imported into the cluster."}, footer = "stardust image build busybox",
+        description = {
+            "Build a bootable Debian or BusyBox image.",
+            "The image is built on this machine and then imported into the cluster."
+        },
+        footer = "stardust image build busybox",
         subcommands = {ImageBuildCommand.Debian.class, ImageBuildCommand.Busybox.class})
 final class ImageBuildCommand {
     /** The root device of an image whose file system fills the whole disk. */
@@ -37,13 +41,17 @@ final class ImageBuildCommand {
         @Mixin
         private OutputOptions output;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "Name the new image (default: debian or busybox, after the subcommand).")
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "Name the new image (default: debian or busybox, after the subcommand).")
         private String name;
 
         @Option(
                 names = "--kernel",
                 paramLabel = "NAME",
-                description = "Boot the image with this kernel from 'stardust kernel ls' (default: as described above).")
+                description =
+                        "Boot the image with this kernel from 'stardust kernel ls' (default: as described above).")
         private String kernel;
 
         @Spec
@@ -125,8 +133,12 @@ final class ImageBuildCommand {
     @Command(
             name = "debian",
             mixinStandardHelpOptions = true,
-            description = {"Build a minimal Debian image.", "It includes iproute2, procps and ca-certificates, and boots with Debian's latest cloud"
-+ " kernel. Requires mmdebstrap and e2fsprogs, and fakeroot unless you are root."}, footer = "stardust image build debian --packages curl,git")
+            description = {
+                "Build a minimal Debian image.",
+                "It includes iproute2, procps and ca-certificates, and boots with Debian's latest cloud"
+                        + " kernel. Requires mmdebstrap and e2fsprogs, and fakeroot unless you are root."
+            },
+            footer = "stardust image build debian --packages curl,git")
     static final class Debian extends Build {
         @Option(
                 names = "--suite",
@@ -183,10 +195,13 @@ final class ImageBuildCommand {
     @Command(
             name = "busybox",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Build a BusyBox image of a few MiB.", "It contains Debian's static BusyBox and boots with the default kernel. If there is no"
-+ " default kernel, Debian's latest cloud kernel is imported. Requires e2fsprogs, and fakeroot"
-+ " unless you are root."}, footer = "stardust image build busybox")
+            description = {
+                "Build a BusyBox image of a few MiB.",
+                "It contains Debian's static BusyBox and boots with the default kernel. If there is no"
+                        + " default kernel, Debian's latest cloud kernel is imported. Requires e2fsprogs, and fakeroot"
+                        + " unless you are root."
+            },
+            footer = "stardust image build busybox")
     static final class Busybox extends Build {
         @Option(
                 names = "--size",

@@ -16,7 +16,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "image",
         mixinStandardHelpOptions = true,
-        description = "Pull, import, build and manage images.", footer = {"stardust image pull debian:12", "stardust image ls"},
+        description = "Pull, import, build and manage images.",
+        footer = {"stardust image pull debian:12", "stardust image ls"},
         subcommands = {
             ImageImportCommand.class,
             ImageLoadCommand.class,
@@ -76,9 +77,12 @@ final class ImageCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Remove images.", "VMs that were created from them keep their disks. In a local chunk store, run 'stardust"
-+ " image gc' afterwards to free the space."}, footer = "stardust image rm debian-12")
+            description = {
+                "Remove images.",
+                "VMs that were created from them keep their disks. In a local chunk store, run 'stardust"
+                        + " image gc' afterwards to free the space."
+            },
+            footer = "stardust image rm debian-12")
     static final class Remove implements Callable<Integer> {
         @Mixin
         private NodeOptions node;

@@ -17,11 +17,18 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "import",
         mixinStandardHelpOptions = true,
-        description =
-                {"Import a disk image, archive or directory as an image.", "Disk formats are raw, ISO, qcow2, VMDK, VDI, VHD, VHDX and OVA. Tar archives, container"
-+ " images and directories are converted to ext4. Container images and disks that contain a"
-+ " kernel and an initrd are bootable.", "The data is split into chunks, deduplicated, compressed and distributed over the cluster."
-+ " With --store it goes into a local chunk store instead."}, footer = {"stardust image import --name debian debian-12.qcow2", "stardust image import --store ./store disk.raw"})
+        description = {
+            "Import a disk image, archive or directory as an image.",
+            "Disk formats are raw, ISO, qcow2, VMDK, VDI, VHD, VHDX and OVA. Tar archives, container"
+                    + " images and directories are converted to ext4. Container images and disks that contain a"
+                    + " kernel and an initrd are bootable.",
+            "The data is split into chunks, deduplicated, compressed and distributed over the cluster."
+                    + " With --store it goes into a local chunk store instead."
+        },
+        footer = {
+            "stardust image import --name debian debian-12.qcow2",
+            "stardust image import --store ./store disk.raw"
+        })
 final class ImageImportCommand implements Callable<Integer> {
     /** Format and compression suffixes, which are removed from the default image name. */
     private static final String ENDING =
@@ -33,7 +40,10 @@ final class ImageImportCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "Name the new image (default: derived from the file name).")
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "Name the new image (default: derived from the file name).")
     private String name;
 
     @Mixin
@@ -49,8 +59,8 @@ final class ImageImportCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "FILE",
-            description =
-                    "Local file or directory, or - for standard input. It is uploaded if the node cannot read" + " it directly.")
+            description = "Local file or directory, or - for standard input. It is uploaded if the node cannot read"
+                    + " it directly.")
     private Path file;
 
     @Spec

@@ -26,10 +26,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "inspect",
         mixinStandardHelpOptions = true,
-        description =
-                {"Show details of an image, an ISO file or a kernel file.", "For an image, this shows how it boots, where it came from and what uses it. For an ISO"
-+ " file, it shows the boot entries and boot menus. For a kernel file, it shows the supported"
-+ " boot protocols. Files are inspected without a node."}, footer = {"stardust image inspect debian-12", "stardust image inspect ./alpine.iso"})
+        description = {
+            "Show details of an image, an ISO file or a kernel file.",
+            "For an image, this shows how it boots, where it came from and what uses it. For an ISO"
+                    + " file, it shows the boot entries and boot menus. For a kernel file, it shows the supported"
+                    + " boot protocols. Files are inspected without a node."
+        },
+        footer = {"stardust image inspect debian-12", "stardust image inspect ./alpine.iso"})
 final class ImageInspectCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;

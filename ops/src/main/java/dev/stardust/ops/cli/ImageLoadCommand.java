@@ -24,9 +24,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "load",
         mixinStandardHelpOptions = true,
-        description =
-                {"Load an image from a 'docker save' or 'podman save' archive.", "The image is named as in the archive. If another image has that name, the name moves to"
-+ " the new image."}, footer = "stardust image load -i app.tar")
+        description = {
+            "Load an image from a 'docker save' or 'podman save' archive.",
+            "The image is named as in the archive. If another image has that name, the name moves to"
+                    + " the new image."
+        },
+        footer = "stardust image load -i app.tar")
 final class ImageLoadCommand implements Callable<Integer> {
     private static final String MANIFEST = "manifest.json";
 
@@ -65,7 +68,8 @@ final class ImageLoadCommand implements Callable<Integer> {
         String reference = reference(archive)
                 .orElseThrow(() -> new CliException(
                         CliException.REFUSED,
-                        archive + " does not contain a named image: import it with 'stardust image import --name NAME " + archive + "'"));
+                        archive + " does not contain a named image: import it with 'stardust image import --name NAME "
+                                + archive + "'"));
         ApiClient client = node.client();
         String name = ImagePull.seek(client, reference, true).name();
         String passing = "loading-" + UUID.randomUUID().toString().substring(0, 8);

@@ -23,8 +23,11 @@ final class ImageNameCommands {
     @Command(
             name = "tag",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Give an image an additional name.", "Both names refer to the same data. Removing one name keeps the other."}, footer = "stardust image tag debian-12 stable")
+            description = {
+                "Give an image an additional name.",
+                "Both names refer to the same data. Removing one name keeps the other."
+            },
+            footer = "stardust image tag debian-12 stable")
     static final class Tag implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -59,9 +62,11 @@ final class ImageNameCommands {
     @Command(
             name = "history",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Show where an image came from and how it was built.", "Lists the source file or reference and, for a container image, its build steps, newest"
-+ " first."}, footer = "stardust image history debian-12")
+            description = {
+                "Show where an image came from and how it was built.",
+                "Lists the source file or reference and, for a container image, its build steps, newest" + " first."
+            },
+            footer = "stardust image history debian-12")
     static final class History extends AskCommand<JsonNode> {
         @Parameters(paramLabel = "IMAGE", description = "Name of the image.")
         private String image;
@@ -104,8 +109,12 @@ final class ImageNameCommands {
     @Command(
             name = "prune",
             mixinStandardHelpOptions = true,
-            description = {"List or remove images that no VM, base or volume uses.", "Without -a, the unused images are only listed: as in Docker, removing named images"
-+ " requires -a, and every Stardust image has a name."}, footer = "stardust image prune -a")
+            description = {
+                "List or remove images that no VM, base or volume uses.",
+                "Without -a, the unused images are only listed: as in Docker, removing named images"
+                        + " requires -a, and every Stardust image has a name."
+            },
+            footer = "stardust image prune -a")
     static final class Prune implements Callable<Integer> {
         @Mixin
         private ImagePlace place;
@@ -149,7 +158,10 @@ final class ImageNameCommands {
             if (!all || dryRun) {
                 CliContext.current()
                         .err()
-                        .println(dryRun ? "Nothing was removed." : "Nothing was removed: pass -a to remove these images.");
+                        .println(
+                                dryRun
+                                        ? "Nothing was removed."
+                                        : "Nothing was removed: pass -a to remove these images.");
                 return 0;
             }
             if (!force && !Consent.isGiven("Remove them?")) {

@@ -46,7 +46,9 @@ final class ImageOptions {
             paramLabel = "NAME|FOLDER:/path[:ro]",
             description = {
                 "Mount a volume (NAME) or a directory of this host (/srv/data, ./data) at /path. Repeatable.",
-                "A volume is created if it does not exist, and outlives the VM. Append :ro for read-only" + " access, :replicated to copy flushed writes to other hosts, or :size=2GiB to set the size" + " of a new volume (default: 10GiB).",
+                "A volume is created if it does not exist, and outlives the VM. Append :ro for read-only"
+                        + " access, :replicated to copy flushed writes to other hosts, or :size=2GiB to set the size"
+                        + " of a new volume (default: 10GiB).",
                 "A host directory is shared live: host and guest see each other's writes immediately."
             })
     private List<String> volumes = List.of();
@@ -87,7 +89,9 @@ final class ImageOptions {
         if (command.given() || guest.given() || remove || !mounts) {
             throw new CliException(
                     CliException.USAGE,
-                    "-i, -t, -e, -w, -u, --rm" + (mounts ? "" : ", --secret, -v") + " and the guest options (such as --entrypoint, --hostname and --disk-size) apply only when" + " you run an IMAGE, as in 'stardust run IMAGE COMMAND'");
+                    "-i, -t, -e, -w, -u, --rm" + (mounts ? "" : ", --secret, -v")
+                            + " and the guest options (such as --entrypoint, --hostname and --disk-size) apply only when"
+                            + " you run an IMAGE, as in 'stardust run IMAGE COMMAND'");
         }
     }
 
@@ -152,7 +156,8 @@ final class ImageOptions {
                     .filter(network -> network.get("type").equals("nat"))
                     .findFirst()
                     .orElseThrow(() -> new CliException(
-                            CliException.USAGE, "-p requires --net nat: a guest on a bridge is reached at its own address"));
+                            CliException.USAGE,
+                            "-p requires --net nat: a guest on a bridge is reached at its own address"));
             List<String> led = new ArrayList<>();
             if (nat.get("ports") instanceof List<?> there) {
                 there.forEach(port -> led.add(port.toString()));

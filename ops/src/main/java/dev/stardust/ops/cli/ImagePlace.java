@@ -18,7 +18,10 @@ import picocli.CommandLine.Option;
  * ignores {@code $STARDUST_STORE}.
  */
 final class ImagePlace {
-    @Option(names = "--store", paramLabel = "DIR", description = "Use the local chunk store in this directory instead of the cluster. No node is needed.")
+    @Option(
+            names = "--store",
+            paramLabel = "DIR",
+            description = "Use the local chunk store in this directory instead of the cluster. No node is needed.")
     private Path store;
 
     boolean isStore() {

@@ -60,9 +60,12 @@ final class ImagePull {
         if (!sought.told()) {
             throw new CliException(
                     CliException.NOT_FOUND,
-                    "there is no image " + word + " in the cluster (see 'stardust image ls'). Pull it with 'stardust pull " + sought.reference() + "'" + sought.hint());
+                    "there is no image " + word
+                            + " in the cluster (see 'stardust image ls'). Pull it with 'stardust pull "
+                            + sought.reference() + "'" + sought.hint());
         }
-        err.println("stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());
+        err.println(
+                "stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());
         err.flush();
         byNode(client, sought, sought.name(), false, Map.of());
         return sought.name();

@@ -14,9 +14,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "pull",
         mixinStandardHelpOptions = true,
-        description = {"Pull a container image from a registry.", "Uses the credentials stored by 'docker login' or 'podman login'. Data that is already"
-+ " present is not downloaded again. Pulling again replaces the image if it has changed in the"
-+ " registry."}, footer = {"stardust image pull debian:12", "stardust image pull --name app registry.example.com/team/app:1.4"})
+        description = {
+            "Pull a container image from a registry.",
+            "Uses the credentials stored by 'docker login' or 'podman login'. Data that is already"
+                    + " present is not downloaded again. Pulling again replaces the image if it has changed in the"
+                    + " registry."
+        },
+        footer = {"stardust image pull debian:12", "stardust image pull --name app registry.example.com/team/app:1.4"})
 final class ImagePullCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -27,7 +31,8 @@ final class ImagePullCommand implements Callable<Integer> {
     @Option(
             names = "--name",
             paramLabel = "IMAGE",
-            description = "Name the image in the cluster (default: derived from the reference, so debian:12 becomes" + " debian-12).")
+            description = "Name the image in the cluster (default: derived from the reference, so debian:12 becomes"
+                    + " debian-12).")
     private String name;
 
     @Option(names = "--plain-http", description = "Connect to the registry over HTTP instead of HTTPS.")
@@ -38,7 +43,8 @@ final class ImagePullCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "NAME[:TAG|@DIGEST]",
-            description = "Image reference, as for 'docker pull'. Without a registry host, the node's --registry is" + " used, else docker.io.")
+            description = "Image reference, as for 'docker pull'. Without a registry host, the node's --registry is"
+                    + " used, else docker.io.")
     private String word;
 
     @Spec

@@ -15,9 +15,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "push",
         mixinStandardHelpOptions = true,
-        description =
-                {"Push an image to a registry as an OCI image.", "Docker, Podman and 'stardust image pull' can pull the result. Data that the registry"
-+ " already has is not uploaded again."}, footer = "stardust image push app registry.example.com/team/app:1.5")
+        description = {
+            "Push an image to a registry as an OCI image.",
+            "Docker, Podman and 'stardust image pull' can pull the result. Data that the registry"
+                    + " already has is not uploaded again."
+        },
+        footer = "stardust image push app registry.example.com/team/app:1.5")
 final class ImagePushCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -35,7 +38,8 @@ final class ImagePushCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "TARGET",
-            description = "Destination as HOST[:PORT]/NAME[:TAG] (default: the reference that the image was pulled from).")
+            description =
+                    "Destination as HOST[:PORT]/NAME[:TAG] (default: the reference that the image was pulled from).")
     private String target;
 
     @Spec

@@ -145,7 +145,8 @@ final class ImageRun {
         if (known < 0) {
             throw failure;
         }
-        err.println("stardust: the command exited before its output could be attached: see 'stardust logs " + name + "'");
+        err.println(
+                "stardust: the command exited before its output could be attached: see 'stardust logs " + name + "'");
         err.flush();
         return known;
     }

@@ -14,7 +14,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "save",
         mixinStandardHelpOptions = true,
-        description = {"Save an image to a tar archive.", "'stardust image load', Docker and Podman can load the archive."}, footer = "stardust image save -o app.tar app")
+        description = {
+            "Save an image to a tar archive.",
+            "'stardust image load', Docker and Podman can load the archive."
+        },
+        footer = "stardust image save -o app.tar app")
 final class ImageSaveCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -31,7 +35,8 @@ final class ImageSaveCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (file == null && Terminal.isTerminal(1)) {
-            throw new CliException(CliException.USAGE, "refusing to write an image to a terminal: use -o FILE or redirect the output");
+            throw new CliException(
+                    CliException.USAGE, "refusing to write an image to a terminal: use -o FILE or redirect the output");
         }
         ApiClient client = node.client();
         Images.Archive archive = Jobs.run(client, Images.ARCHIVE, null, image, state -> {}, image);

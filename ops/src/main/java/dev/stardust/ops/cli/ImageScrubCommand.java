@@ -16,8 +16,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "scrub",
         mixinStandardHelpOptions = true,
-        description = {"Check a local chunk store for damaged data.", "Reads the whole store from disk and reports the damaged images and volumes. Exits with"
-+ " code 1 if data is lost. An interrupted scrub resumes where it stopped."}, footer = "stardust image scrub --store ./store --mend-from /mnt/backup/store")
+        description = {
+            "Check a local chunk store for damaged data.",
+            "Reads the whole store from disk and reports the damaged images and volumes. Exits with"
+                    + " code 1 if data is lost. An interrupted scrub resumes where it stopped."
+        },
+        footer = "stardust image scrub --store ./store --mend-from /mnt/backup/store")
 final class ImageScrubCommand implements Callable<Integer> {
     private static final int LOST = 1;
 
@@ -34,7 +38,11 @@ final class ImageScrubCommand implements Callable<Integer> {
             description = "Read at most N MiB per second (default: no limit).")
     private int rateMib;
 
-    @Option(names = "--mend-from", paramLabel = "DIR", description = "Repair damaged chunks from the chunk store in this directory, which must hold the same data.")
+    @Option(
+            names = "--mend-from",
+            paramLabel = "DIR",
+            description =
+                    "Repair damaged chunks from the chunk store in this directory, which must hold the same data.")
     private Path mendFrom;
 
     @Spec
@@ -58,7 +66,9 @@ final class ImageScrubCommand implements Callable<Integer> {
                 "%s %s: %d chunks repaired, %d lost",
                 what, touched.name(), touched.mended().size(), touched.missing().size());
         out.println(
-                touched.missing().isEmpty() ? "" : ": import the same data under another name, or repair it from another store with --mend-from");
+                touched.missing().isEmpty()
+                        ? ""
+                        : ": import the same data under another name, or repair it from another store with --mend-from");
     }
 
     private static void show(PrintWriter out, ScrubResult result) {

@@ -23,7 +23,8 @@ final class ImageStoreCommands {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Export an image from a local chunk store to a sparse raw file.", footer = "stardust image export --store ./store debian debian.raw")
+            description = "Export an image from a local chunk store to a sparse raw file.",
+            footer = "stardust image export --store ./store debian debian.raw")
     static final class Export implements Callable<Integer> {
         @Mixin
         private StoreOption store;
@@ -47,7 +48,8 @@ final class ImageStoreCommands {
     @Command(
             name = "gc",
             mixinStandardHelpOptions = true,
-            description = "Free the space of unused chunks in a local chunk store.", footer = "stardust image gc --store ./store")
+            description = "Free the space of unused chunks in a local chunk store.",
+            footer = "stardust image gc --store ./store")
     static final class Collect implements Callable<Integer> {
         @Mixin
         private StoreOption store;
@@ -83,7 +85,11 @@ final class ImageStoreCommands {
     @Command(
             name = "stats",
             mixinStandardHelpOptions = true,
-            description = {"Show the space that images use in a local chunk store.", "Also shows how much data the images share, and how much space removing each would free."}, footer = "stardust image stats --store ./store")
+            description = {
+                "Show the space that images use in a local chunk store.",
+                "Also shows how much data the images share, and how much space removing each would free."
+            },
+            footer = "stardust image stats --store ./store")
     static final class Stats implements Callable<Integer> {
         @Mixin
         private StoreOption store;
@@ -126,7 +132,8 @@ final class ImageStoreCommands {
                     times(usage.uniqueBytes(), usage.storedBytes()));
             long unneeded = usage.store().storedBytes() - usage.storedBytes();
             out.printf(
-                    "The store holds %d chunks, %s. Of that, %s is not image data (manifests, and chunks that" + " 'image gc' frees).%n",
+                    "The store holds %d chunks, %s. Of that, %s is not image data (manifests, and chunks that"
+                            + " 'image gc' frees).%n",
                     usage.store().chunks(),
                     Units.bytes(usage.store().storedBytes()),
                     Units.bytes(Math.max(0, unneeded)));

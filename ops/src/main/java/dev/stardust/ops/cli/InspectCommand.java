@@ -11,7 +11,11 @@ import java.util.stream.StreamSupport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "inspect", mixinStandardHelpOptions = true, description = "Show the configuration and status of a VM.", footer = {"stardust inspect web", "stardust inspect --format '{{.state}}' web"})
+@Command(
+        name = "inspect",
+        mixinStandardHelpOptions = true,
+        description = "Show the configuration and status of a VM.",
+        footer = {"stardust inspect web", "stardust inspect --format '{{.state}}' web"})
 final class InspectCommand extends AskCommand<JsonNode> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;

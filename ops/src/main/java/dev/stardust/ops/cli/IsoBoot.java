@@ -21,7 +21,8 @@ enum IsoBoot {
         }
         if (boot != null) {
             throw new CliException(
-                    CliException.USAGE, "--boot cannot be combined with --iso-boot=bios, which runs the ISO's own boot loader");
+                    CliException.USAGE,
+                    "--boot cannot be combined with --iso-boot=bios, which runs the ISO's own boot loader");
         }
         return PROTOCOL;
     }
@@ -30,7 +31,8 @@ enum IsoBoot {
         return switch (word) {
             case "fast" -> FAST;
             case "bios" -> BIOS;
-            default -> throw new CliException(CliException.USAGE, "--iso-boot must be fast or bios, not '" + word + "'");
+            default ->
+                throw new CliException(CliException.USAGE, "--iso-boot must be fast or bios, not '" + word + "'");
         };
     }
 }

@@ -40,7 +40,9 @@ final class IsoImport {
                 if (!image.path("sha256").asText().equals(sha256(file))) {
                     throw new CliException(
                             CliException.CONFLICT,
-                            "a different image is already named " + name + ": import this file with 'stardust image import --name OTHER " + file + "' and run it with --cd OTHER");
+                            "a different image is already named " + name
+                                    + ": import this file with 'stardust image import --name OTHER " + file
+                                    + "' and run it with --cd OTHER");
                 }
                 return name;
             }

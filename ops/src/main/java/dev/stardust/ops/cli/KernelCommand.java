@@ -17,7 +17,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "kernel",
         mixinStandardHelpOptions = true,
-        description = "Manage the Linux kernels that images boot with.", footer = "stardust kernel ls",
+        description = "Manage the Linux kernels that images boot with.",
+        footer = "stardust kernel ls",
         subcommands = {
             KernelCommand.Import.class,
             KernelCommand.Ls.class,
@@ -28,9 +29,13 @@ final class KernelCommand {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description = {"Import a Linux kernel.", "FILE is a vmlinuz (bzImage), a vmlinux (ELF), or a Debian package"
-+ " (linux-image-VERSION.deb), whose modules are imported too. The first kernel becomes the"
-+ " default."}, footer = "stardust kernel import --name custom --modules modules.tar vmlinuz")
+            description = {
+                "Import a Linux kernel.",
+                "FILE is a vmlinuz (bzImage), a vmlinux (ELF), or a Debian package"
+                        + " (linux-image-VERSION.deb), whose modules are imported too. The first kernel becomes the"
+                        + " default."
+            },
+            footer = "stardust kernel import --name custom --modules modules.tar vmlinuz")
     static final class Import implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -38,13 +43,17 @@ final class KernelCommand {
         @Mixin
         private OutputOptions output;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "Name the kernel (default: derived from its version).")
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "Name the kernel (default: derived from its version).")
         private String name;
 
         @Option(
                 names = "--modules",
                 paramLabel = "DIR|TAR",
-                description = "Also import the kernel's modules: a directory or tar archive that contains" + " lib/modules/VERSION, or the VERSION directory itself.")
+                description = "Also import the kernel's modules: a directory or tar archive that contains"
+                        + " lib/modules/VERSION, or the VERSION directory itself.")
         private Path modules;
 
         @Parameters(paramLabel = "FILE", description = "Local kernel file or Debian package.")
@@ -106,7 +115,8 @@ final class KernelCommand {
     @Command(
             name = "set-default",
             mixinStandardHelpOptions = true,
-            description = {"Set the kernel for images that do not specify one.", "Existing VMs keep their kernel."}, footer = "stardust kernel set-default custom")
+            description = {"Set the kernel for images that do not specify one.", "Existing VMs keep their kernel."},
+            footer = "stardust kernel set-default custom")
     static final class SetDefault implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -129,7 +139,8 @@ final class KernelCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove kernels that no image uses.", "Existing VMs keep their kernel."}, footer = "stardust kernel rm custom")
+            description = {"Remove kernels that no image uses.", "Existing VMs keep their kernel."},
+            footer = "stardust kernel rm custom")
     static final class Remove implements Callable<Integer> {
         @Mixin
         private NodeOptions node;

@@ -48,8 +48,11 @@ final class LifecycleCommands {
     @Command(
             name = "stop",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Stop VMs and keep their disks.", "A VM that was started with --rm is removed. A migration in progress is cancelled."}, footer = {"stardust stop web", "stardust stop -t 30 web db"})
+            description = {
+                "Stop VMs and keep their disks.",
+                "A VM that was started with --rm is removed. A migration in progress is cancelled."
+            },
+            footer = {"stardust stop web", "stardust stop -t 30 web db"})
     static class Stop extends OnVms {
         private static final long POLL_MS = 200;
         private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
@@ -61,7 +64,9 @@ final class LifecycleCommands {
                 names = {"-t", "--time", "--timeout"},
                 paramLabel = "SECONDS",
                 description =
-                        "Wait this many seconds for the command to exit, or for a guest without the guest agent to" + " shut down (default: the VM's --stop-timeout, else 10; a guest without the agent is" + " powered off immediately).")
+                        "Wait this many seconds for the command to exit, or for a guest without the guest agent to"
+                                + " shut down (default: the VM's --stop-timeout, else 10; a guest without the agent is"
+                                + " powered off immediately).")
         private Integer timeS;
 
         @Override
@@ -128,7 +133,11 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "start", mixinStandardHelpOptions = true, description = {"Start stopped VMs.", "Each VM starts on the host where it last ran."}, footer = "stardust start web")
+    @Command(
+            name = "start",
+            mixinStandardHelpOptions = true,
+            description = {"Start stopped VMs.", "Each VM starts on the host where it last ran."},
+            footer = "stardust start web")
     static final class Start extends OnVms {
         @Override
         void apply(ApiClient client, String vm) {
@@ -139,7 +148,8 @@ final class LifecycleCommands {
     @Command(
             name = "restart",
             mixinStandardHelpOptions = true,
-            description = {"Restart VMs.", "A VM that is not running is started."}, footer = "stardust restart web")
+            description = {"Restart VMs.", "A VM that is not running is started."},
+            footer = "stardust restart web")
     static final class Restart extends Stop {
         @Override
         void apply(ApiClient client, String vm) {
@@ -156,7 +166,8 @@ final class LifecycleCommands {
     @Command(
             name = "kill",
             mixinStandardHelpOptions = true,
-            description = {"Send a signal to the main command of VMs.", "A VM stops when its main command exits."}, footer = {"stardust kill web", "stardust kill -s HUP web"})
+            description = {"Send a signal to the main command of VMs.", "A VM stops when its main command exits."},
+            footer = {"stardust kill web", "stardust kill -s HUP web"})
     static final class Kill extends OnVms {
         private static final String AT_ONCE = "(?i)(SIG)?KILL|9";
 
@@ -164,7 +175,8 @@ final class LifecycleCommands {
                 names = {"-s", "--signal"},
                 paramLabel = "SIGNAL",
                 defaultValue = "KILL",
-                description = "Send this signal, given by name or number (default: KILL, which also stops a VM that has" + " no main command).")
+                description = "Send this signal, given by name or number (default: KILL, which also stops a VM that has"
+                        + " no main command).")
         private String signal;
 
         @Override
@@ -187,7 +199,11 @@ final class LifecycleCommands {
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = {"Remove VMs and their disks.", "Volumes are kept."}, footer = {"stardust rm web", "stardust rm -f web db"})
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = {"Remove VMs and their disks.", "Volumes are kept."},
+            footer = {"stardust rm web", "stardust rm -f web db"})
     static final class Remove extends OnVms {
         @Option(
                 names = {"-f", "--force"},

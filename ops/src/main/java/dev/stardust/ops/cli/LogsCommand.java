@@ -17,8 +17,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "logs",
         mixinStandardHelpOptions = true,
-        description =
-                {"Print a VM's console output.", "This is the output of the serial port, which includes the output of the VM's main command."}, footer = "stardust logs -f --tail 20 web")
+        description = {
+            "Print a VM's console output.",
+            "This is the output of the serial port, which includes the output of the VM's main command."
+        },
+        footer = "stardust logs -f --tail 20 web")
 final class LogsCommand implements Callable<Integer> {
     private static final long POLL_MS = 250;
 

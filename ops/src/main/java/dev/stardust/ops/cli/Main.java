@@ -1,7 +1,5 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.UnmatchedArgumentException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.Charset;
@@ -14,6 +12,8 @@ import java.util.Map;
 import java.util.Set;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.UnmatchedArgumentException;
 
 /**
  * Entry point of the {@code stardust} command line. It loads no Pekko classes, so that commands finish within 300 ms.
@@ -22,7 +22,8 @@ import picocli.CommandLine.Command;
         name = "stardust",
         mixinStandardHelpOptions = true,
         version = "stardust 0.1.0",
-        description = "Run small VMs across many Linux hosts as if they were one machine.", footer = "stardust help run")
+        description = "Run small VMs across many Linux hosts as if they were one machine.",
+        footer = "stardust help run")
 public final class Main {
     private static final Map<String, Class<?>> COMMANDS = commands();
 
@@ -71,7 +72,9 @@ public final class Main {
     /** Runs one command in this process and returns its exit code. */
     public static int run(String... args) {
         if (args.length > 0 && !args[0].startsWith("-") && !COMMANDS.containsKey(args[0])) {
-            CliContext.current().err().println("stardust: " + Suggestions.unknownCommand(new CommandLine(new Main()), args[0], args[0]));
+            CliContext.current()
+                    .err()
+                    .println("stardust: " + Suggestions.unknownCommand(new CommandLine(new Main()), args[0], args[0]));
             return CliException.USAGE;
         }
         CommandLine line = commandLine(args);
@@ -98,7 +101,7 @@ public final class Main {
     static CommandLine commandLine(String... args) {
         CommandLine line = new CommandLine(new Main());
         addCommands(line, args);
-HelpLayout.apply(line);
+        HelpLayout.apply(line);
         CliContext context = CliContext.current();
         if (!context.ownsProcess()) {
             line.registerConverter(Path.class, context::path);
@@ -117,15 +120,18 @@ HelpLayout.apply(line);
         return line;
     }
 
-private static String usageError(ParameterException failure) {
-CommandLine command = failure.getCommandLine();
-if (failure instanceof UnmatchedArgumentException unmatched && !unmatched.isUnknownOption() && !command.getSubcommands().isEmpty()) {
-String name = unmatched.getUnmatched().get(0);
-String typed = (command.getCommandSpec().qualifiedName() + " " + name).substring("stardust ".length());
-return Suggestions.unknownCommand(command, typed, name);
-}
-return failure.getMessage() + System.lineSeparator() + "try: " + command.getCommandSpec().qualifiedName() + " --help";
-}
+    private static String usageError(ParameterException failure) {
+        CommandLine command = failure.getCommandLine();
+        if (failure instanceof UnmatchedArgumentException unmatched
+                && !unmatched.isUnknownOption()
+                && !command.getSubcommands().isEmpty()) {
+            String name = unmatched.getUnmatched().get(0);
+            String typed = (command.getCommandSpec().qualifiedName() + " " + name).substring("stardust ".length());
+            return Suggestions.unknownCommand(command, typed, name);
+        }
+        return failure.getMessage() + System.lineSeparator() + "try: "
+                + command.getCommandSpec().qualifiedName() + " --help";
+    }
 
     /** Prints a failure, with {@code prefix} before its message, and returns its exit code. */
     static int report(Exception failure, String prefix, PrintWriter err) {
@@ -152,14 +158,14 @@ return failure.getMessage() + System.lineSeparator() + "try: " + command.getComm
         return e instanceof FileAlreadyExistsException ? CliException.CONFLICT : CliException.REFUSED;
     }
 
-/** Loads the command by name: the demo is a client of this package, which must not depend on it in turn. */
-private static Class<?> demoCommand() {
-try {
-return Class.forName("dev.stardust.ops.demo.DemoCommand");
-} catch (ClassNotFoundException e) {
-throw new IllegalStateException("the demo is missing from this installation", e);
-}
-}
+    /** Loads the command by name: the demo is a client of this package, which must not depend on it in turn. */
+    private static Class<?> demoCommand() {
+        try {
+            return Class.forName("dev.stardust.ops.demo.DemoCommand");
+        } catch (ClassNotFoundException e) {
+            throw new IllegalStateException("the demo is missing from this installation", e);
+        }
+    }
 
     private static Map<String, Class<?>> commands() {
         Map<String, Class<?>> all = new LinkedHashMap<>();
@@ -221,5 +227,4 @@ throw new IllegalStateException("the demo is missing from this installation", e)
             COMMANDS.forEach(line::addSubcommand);
         }
     }
-
 }

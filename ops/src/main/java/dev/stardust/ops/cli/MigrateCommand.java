@@ -16,8 +16,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "migrate",
         mixinStandardHelpOptions = true,
-        description =
-                {"Live-migrate a running VM to another host.", "The migration continues if you interrupt this command. Use --cancel to stop it."}, footer = {"stardust migrate web --to node-2", "stardust migrate web --cancel"})
+        description = {
+            "Live-migrate a running VM to another host.",
+            "The migration continues if you interrupt this command. Use --cancel to stop it."
+        },
+        footer = {"stardust migrate web --to node-2", "stardust migrate web --cancel"})
 final class MigrateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -34,7 +37,8 @@ final class MigrateCommand implements Callable<Integer> {
     @Option(
             names = "--max-downtime",
             paramLabel = "MS",
-            description = "Limit how long the guest may be paused, in milliseconds, such as 50ms (default: the" + " --downtime-limit-ms of the source node).")
+            description = "Limit how long the guest may be paused, in milliseconds, such as 50ms (default: the"
+                    + " --downtime-limit-ms of the source node).")
     private String downtime;
 
     @Option(
@@ -46,10 +50,13 @@ final class MigrateCommand implements Callable<Integer> {
     @Option(
             names = "--bandwidth",
             paramLabel = "RATE",
-            description = "Limit the transfer rate while the guest runs, in MiB/s, such as 100MiB/s (default: no limit).")
+            description =
+                    "Limit the transfer rate while the guest runs, in MiB/s, such as 100MiB/s (default: no limit).")
     private String bandwidth;
 
-    @Option(names = "--cancel", description = "Cancel the migration in progress. The VM keeps running on its current host.")
+    @Option(
+            names = "--cancel",
+            description = "Cancel the migration in progress. The VM keeps running on its current host.")
     private boolean cancel;
 
     @Spec

@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Spec;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
 
 /** Applies a command to several names as Docker does: every name is tried, and every failure is reported. */
 @Command
@@ -23,23 +23,22 @@ final class NameLoop {
     private int exitCode;
     private boolean anySucceeded;
 
-
     /** Runs {@link #printEach} for a command that has no loop of its own, and returns the exit code. */
     static int print(CommandSpec command, List<String> names, Action<?> action) {
-NameLoop loop = new NameLoop();
-loop.command = command;
-loop.printEach(names, action);
-return loop.exitCode();
-}
+        NameLoop loop = new NameLoop();
+        loop.command = command;
+        loop.printEach(names, action);
+        return loop.exitCode();
+    }
 
-/** Prints each result as a line as soon as it is known. */
-void printEach(List<String> names, Action<?> action) {
-PrintWriter out = command.commandLine().getOut();
-collect(names, name -> {
-out.println(action.apply(name));
-out.flush();
-return name;
-});
+    /** Prints each result as a line as soon as it is known. */
+    void printEach(List<String> names, Action<?> action) {
+        PrintWriter out = command.commandLine().getOut();
+        collect(names, name -> {
+            out.println(action.apply(name));
+            out.flush();
+            return name;
+        });
     }
 
     /** Returns the results of the names that succeeded. */

@@ -20,8 +20,8 @@ final class NetworkOption {
     /** Returns an entry of {@code networks} in a deployment file. The node validates the values. */
     static Map<String, Object> parse(String text) {
         Matcher form = FORM.matcher(text);
-        String refusal =
-                "--net must be nat, nat:8080:80 or bridge:NAME, optionally followed by ,limit=100Mbit, not '" + text + "'";
+        String refusal = "--net must be nat, nat:8080:80 or bridge:NAME, optionally followed by ,limit=100Mbit, not '"
+                + text + "'";
         if (!form.matches()) {
             throw new CliException(CliException.USAGE, refusal);
         }

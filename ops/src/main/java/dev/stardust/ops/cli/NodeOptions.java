@@ -34,7 +34,8 @@ final class NodeOptions {
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "Read the API token from this file (default: $STARDUST_TOKEN_FILE, else 'token' in the data" + " directory).")
+            description = "Read the API token from this file (default: $STARDUST_TOKEN_FILE, else 'token' in the data"
+                    + " directory).")
     private Path tokenFile;
 
     private final Set<String> printedWarnings = ConcurrentHashMap.newKeySet();
@@ -60,7 +61,9 @@ final class NodeOptions {
             return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn);
         } catch (NoSuchFileException e) {
             throw new CliException(
-                    CliException.REFUSED, "TLS needs the cluster's CA certificate at " + authority + ": copy it from a node's data directory");
+                    CliException.REFUSED,
+                    "TLS needs the cluster's CA certificate at " + authority
+                            + ": copy it from a node's data directory");
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot set up TLS for " + address + ": " + e.getMessage());
         }

@@ -22,7 +22,8 @@ final class OlderAgentCopy {
         if (fromVm != null && toVm != null) {
             throw new CliException(
                     CliException.REFUSED,
-                    "cannot copy between VMs: the guest agent of " + fromVm + " or " + toVm + " is too old. Copy through this machine, or restart the VMs");
+                    "cannot copy between VMs: the guest agent of " + fromVm + " or " + toVm
+                            + " is too old. Copy through this machine, or restart the VMs");
         }
         if (toVm != null) {
             upload(source, toVm, target);
@@ -70,7 +71,8 @@ final class OlderAgentCopy {
     private void requireRecursive(String what) {
         if (!folder) {
             throw new CliException(
-                    CliException.USAGE, what + " is a directory, and the VM runs an older guest agent: copy it with -r");
+                    CliException.USAGE,
+                    what + " is a directory, and the VM runs an older guest agent: copy it with -r");
         }
     }
 }

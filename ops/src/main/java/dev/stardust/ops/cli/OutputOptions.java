@@ -13,7 +13,11 @@ final class OutputOptions {
         json
     }
 
-    @Option(names = "-o", paramLabel = "FORM", defaultValue = "table", description = "Set the output format: table or json (default: table).")
+    @Option(
+            names = "-o",
+            paramLabel = "FORM",
+            defaultValue = "table",
+            description = "Set the output format: table or json (default: table).")
     private Form form;
 
     @Option(
@@ -24,7 +28,8 @@ final class OutputOptions {
     @Option(
             names = "--format",
             paramLabel = "TEMPLATE",
-            description = "Print one line per item from a template with the fields of -o json, such as '{{.name}}" + " {{.state}}'. The value json prints JSON.")
+            description = "Print one line per item from a template with the fields of -o json, such as '{{.name}}"
+                    + " {{.state}}'. The value json prints JSON.")
     private String template;
 
     boolean quiet() {

@@ -9,8 +9,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "pack",
         mixinStandardHelpOptions = true,
-        description = {"Save a VM or snapshot as a single portable file (a bundle).", "'stardust run FILE' starts the bundle on any cluster. A running VM is packed in its"
-+ " current state and keeps running."}, footer = "stardust pack web -o web.smolmachine")
+        description = {
+            "Save a VM or snapshot as a single portable file (a bundle).",
+            "'stardust run FILE' starts the bundle on any cluster. A running VM is packed in its"
+                    + " current state and keeps running."
+        },
+        footer = "stardust pack web -o web.smolmachine")
 final class PackCommand extends Packing {
     @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
@@ -18,7 +22,8 @@ final class PackCommand extends Packing {
     @Option(
             names = {"-o", "--output"},
             paramLabel = "FILE",
-            description = "Write the bundle to this file (default: the name of the VM or snapshot followed by " + BundleRun.SUFFIX + ").")
+            description = "Write the bundle to this file (default: the name of the VM or snapshot followed by "
+                    + BundleRun.SUFFIX + ").")
     private Path output;
 
     @Override

@@ -28,17 +28,28 @@ abstract class Packing implements Callable<Integer> {
 
     /** Mutually exclusive options for whether the bundle includes the VM's memory. */
     private static final class Memory {
-        @Option(names = "--with-state", description = "Require the VM's memory: fail if the VM is not running or the snapshot has no memory" + " (default: include memory if there is any).")
+        @Option(
+                names = "--with-state",
+                description = "Require the VM's memory: fail if the VM is not running or the snapshot has no memory"
+                        + " (default: include memory if there is any).")
         private boolean with;
 
-        @Option(names = "--disk-only", description = "Leave the memory out, so that the VM boots from its disks when the bundle is run.")
+        @Option(
+                names = "--disk-only",
+                description = "Leave the memory out, so that the VM boots from its disks when the bundle is run.")
         private boolean without;
     }
 
-    @Option(names = "--level", paramLabel = "N", description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: 3).")
+    @Option(
+            names = "--level",
+            paramLabel = "N",
+            description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: 3).")
     private int level = 3;
 
-    @Option(names = "--sign", paramLabel = "KEY", description = "Sign the bundle with this key file from 'stardust bundle keygen'.")
+    @Option(
+            names = "--sign",
+            paramLabel = "KEY",
+            description = "Sign the bundle with this key file from 'stardust bundle keygen'.")
     private Path key;
 
     @Option(names = "--encrypt", description = "Encrypt the bundle with a password.")
@@ -50,7 +61,9 @@ abstract class Packing implements Callable<Integer> {
     int pack(String of, Path target) throws IOException {
         if (Files.isDirectory(target)
                 || !Files.isDirectory(target.toAbsolutePath().getParent())) {
-            throw new CliException(CliException.USAGE, "cannot write " + target + ": it is a directory, or its parent directory does not exist");
+            throw new CliException(
+                    CliException.USAGE,
+                    "cannot write " + target + ": it is a directory, or its parent directory does not exist");
         }
         BundleWriter.Options options = options();
         Boolean wanted = memory == null ? null : Boolean.valueOf(memory.with && !memory.without);

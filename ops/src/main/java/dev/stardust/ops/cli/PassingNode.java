@@ -1,17 +1,17 @@
 package dev.stardust.ops.cli;
 
-import java.io.UncheckedIOException;
 import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.local.LocalNode;
 import dev.stardust.ops.local.Polling;
-import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.bundle.Signer;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -34,8 +34,8 @@ final class PassingNode {
 
     private final PrintWriter err;
     private final Path directory;
-private final Path tokenFile;
-private final ApiClient client;
+    private final Path tokenFile;
+    private final ApiClient client;
     private final LocalNode node;
     private volatile boolean ended;
 
@@ -48,9 +48,9 @@ private final ApiClient client;
         Path temporary =
                 CliContext.current().path(CliContext.current().environment().getOrDefault("TMPDIR", "/var/tmp"));
         directory = Files.createTempDirectory(temporary, "stardust-").toRealPath();
-tokenFile = directory.resolve("token");
-node = new LocalNode("alone", "127.0.0.1", FreePorts.findBase(1), directory.resolve("alone"));
-client = new ApiClient(node.address() + ":" + node.portBase(), TokenFile.loadOrCreate(tokenFile));
+        tokenFile = directory.resolve("token");
+        node = new LocalNode("alone", "127.0.0.1", FreePorts.findBase(1), directory.resolve("alone"));
+        client = new ApiClient(node.address() + ":" + node.portBase(), TokenFile.loadOrCreate(tokenFile));
     }
 
     /** Starts the node, lets {@code start} create VMs on it, and waits until all VMs are removed. */
@@ -59,7 +59,8 @@ client = new ApiClient(node.address() + ":" + node.portBase(), TokenFile.loadOrC
         try {
             initialize();
             start.accept(client);
-            err.println("stardust: the VM runs without a cluster until Ctrl-C or 'stardust rm'. Its data is then" + " deleted, unless you save it with 'stardust pack'. To use other commands with it, run:");
+            err.println("stardust: the VM runs without a cluster until Ctrl-C or 'stardust rm'. Its data is then"
+                    + " deleted, unless you save it with 'stardust pack'. To use other commands with it, run:");
             err.println("  export STARDUST_NODE=" + node.address() + ":" + node.portBase() + " STARDUST_TOKEN_FILE="
                     + tokenFile);
             err.flush();
@@ -74,21 +75,24 @@ client = new ApiClient(node.address() + ":" + node.portBase(), TokenFile.loadOrC
     }
 
     private Process startProcess() throws IOException {
-return node.start(tokenFile, List.of(), UnaryOperator.identity());
-}
+        return node.start(tokenFile, List.of(), UnaryOperator.identity());
+    }
 
-private void initialize() throws IOException {
+    private void initialize() throws IOException {
         Path signers = DataFolder.defaultPath().resolve(Signer.TRUSTED);
         if (Files.exists(signers)) {
             Files.copy(signers, Files.createDirectories(node.data()).resolve(Signer.TRUSTED));
         }
         Process process = startProcess();
         Polling.await(
-                "the temporary node is listening", START_MS, () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
+                "the temporary node is listening",
+                START_MS,
+                () -> !process.isAlive() || client.ask(Nodes.SELF, null) != null);
         if (!process.isAlive()) {
             throw new CliException(
                     CliException.REFUSED,
-                    "cannot start a temporary node for the VM: " + Files.readString(node.data().resolve("node.log")).strip());
+                    "cannot start a temporary node for the VM: "
+                            + Files.readString(node.data().resolve("node.log")).strip());
         }
         client.ask(Nodes.INIT, null);
     }
@@ -129,7 +133,8 @@ private void initialize() throws IOException {
         if (!ended && !node.isRunning()) {
             try {
                 startProcess();
-                err.println("stardust: the temporary node died and is being restarted: see " + node.data().resolve("node.log"));
+                err.println("stardust: the temporary node died and is being restarted: see "
+                        + node.data().resolve("node.log"));
             } catch (IOException e) {
                 err.println("stardust: the temporary node died and cannot be restarted yet: " + e.getMessage());
             }
@@ -151,11 +156,11 @@ private void initialize() throws IOException {
             // The node has not started or is dead. Any remaining processes are killed below.
         }
         LocalNode.killHost(node.data());
-LocalNode.removeSharedMemory(node.data());
-try {
-TemporaryDirectory.remove(directory);
-} catch (IOException e) {
-throw new UncheckedIOException(e);
-}
+        LocalNode.removeSharedMemory(node.data());
+        try {
+            TemporaryDirectory.remove(directory);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

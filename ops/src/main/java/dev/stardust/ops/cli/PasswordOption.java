@@ -13,7 +13,8 @@ final class PasswordOption {
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
-            description = "Read the password of an encrypted bundle from the first line of this file (default: prompt" + " for it).")
+            description = "Read the password of an encrypted bundle from the first line of this file (default: prompt"
+                    + " for it).")
     private Path file;
 
     boolean given() {
@@ -31,7 +32,8 @@ final class PasswordOption {
         if (password.length < SHORTEST) {
             throw new CliException(
                     CliException.USAGE,
-                    "the password must have at least " + SHORTEST + " characters, because anyone who has the file can try to guess it");
+                    "the password must have at least " + SHORTEST
+                            + " characters, because anyone who has the file can try to guess it");
         }
         if (file == null && !Arrays.equals(password, typed("Repeat the password: "))) {
             throw new CliException(CliException.USAGE, "the passwords do not match: try again");

@@ -11,7 +11,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "plan",
         mixinStandardHelpOptions = true,
-        description = {"Preview a deployment and save the plan.", "The plan is kept for one hour. Apply it with 'stardust deploy --plan ID'."}, footer = "stardust plan shop.yaml")
+        description = {
+            "Preview a deployment and save the plan.",
+            "The plan is kept for one hour. Apply it with 'stardust deploy --plan ID'."
+        },
+        footer = "stardust plan shop.yaml")
 final class PlanCommand extends AskCommand<Plan> {
     @Mixin
     private FileOptions options;

@@ -10,12 +10,17 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "port",
         mixinStandardHelpOptions = true,
-        description = "List the published ports of a VM.", footer = {"stardust port web", "stardust port web 80"})
+        description = "List the published ports of a VM.",
+        footer = {"stardust port web", "stardust port web 80"})
 final class PortCommand extends AskCommand<Port[]> {
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "PORT[/udp]", description = "Guest port to look up (default: all published ports).")
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "PORT[/udp]",
+            description = "Guest port to look up (default: all published ports).")
     private String wanted;
 
     @Override

@@ -12,7 +12,11 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-@Command(name = "ps", mixinStandardHelpOptions = true, description = "List VMs.", footer = {"stardust ps", "stardust ps -q --filter state=running"})
+@Command(
+        name = "ps",
+        mixinStandardHelpOptions = true,
+        description = "List VMs.",
+        footer = {"stardust ps", "stardust ps -q --filter state=running"})
 final class PsCommand extends AskCommand<Vm[]> {
     private static final Map<String, BiPredicate<Vm, String>> FILTERS = Map.of(
             "label",
@@ -31,8 +35,8 @@ final class PsCommand extends AskCommand<Vm[]> {
     @Option(
             names = {"-f", "--filter"},
             paramLabel = "WHAT=TEXT",
-            description =
-                    "Show only VMs that match label=NAME, label=NAME=TEXT, name=SUBSTRING, state=STATE," + " host=HOST or deployment=NAME. Repeatable; all filters must match.")
+            description = "Show only VMs that match label=NAME, label=NAME=TEXT, name=SUBSTRING, state=STATE,"
+                    + " host=HOST or deployment=NAME. Repeatable; all filters must match.")
     private List<String> filters = List.of();
 
     @Option(
@@ -56,7 +60,9 @@ final class PsCommand extends AskCommand<Vm[]> {
         if (filter == null || parts.length == 1) {
             throw new CliException(
                     CliException.USAGE,
-                    "--filter must be KEY=VALUE with one of the keys " + String.join(", ", new TreeSet<>(FILTERS.keySet())) + ", as in state=running, not '" + text + "'");
+                    "--filter must be KEY=VALUE with one of the keys "
+                            + String.join(", ", new TreeSet<>(FILTERS.keySet())) + ", as in state=running, not '" + text
+                            + "'");
         }
         return vm -> filter.test(vm, parts[1]);
     }

@@ -10,7 +10,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "reset",
         mixinStandardHelpOptions = true,
-        description = {"Reset a VM to the state in which it was created.", "A snapshot of the current state is taken first, unless --forget is given."}, footer = "stardust reset web")
+        description = {
+            "Reset a VM to the state in which it was created.",
+            "A snapshot of the current state is taken first, unless --forget is given."
+        },
+        footer = "stardust reset web")
 final class ResetCommand extends AskCommand<Restored> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;

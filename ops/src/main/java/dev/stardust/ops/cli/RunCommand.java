@@ -25,9 +25,18 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "run",
         mixinStandardHelpOptions = true,
-        description = {"Create and start a VM.", "With an IMAGE, the VM runs one main command and stops when it exits. Unless -d is given,"
-+ " the command's output and exit code become those of 'stardust run'. The exit code is 127 if"
-+ " the command was not found, 126 if it could not be run, and 125 for any other error."}, footer = {"stardust run --rm -it debian-12 bash", "stardust run -d --name web -p 8080:80 -v site:/var/www busybox httpd -f -h /var/www", "stardust run --name web-2 --from web-1", "stardust run web.smolmachine"})
+        description = {
+            "Create and start a VM.",
+            "With an IMAGE, the VM runs one main command and stops when it exits. Unless -d is given,"
+                    + " the command's output and exit code become those of 'stardust run'. The exit code is 127 if"
+                    + " the command was not found, 126 if it could not be run, and 125 for any other error."
+        },
+        footer = {
+            "stardust run --rm -it debian-12 bash",
+            "stardust run -d --name web -p 8080:80 -v site:/var/www busybox httpd -f -h /var/www",
+            "stardust run --name web-2 --from web-1",
+            "stardust run web.smolmachine"
+        })
 final class RunCommand implements Callable<Integer> {
     /** The minimum that installers and live systems need. */
     private static final String ISO_MEMORY = "512MiB";
@@ -38,14 +47,17 @@ final class RunCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "Name the VM (default: derived from the image, ISO or bundle; required otherwise).")
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "Name the VM (default: derived from the image, ISO or bundle; required otherwise).")
     private String name;
 
     @Option(
             names = {"--image", "--disk"},
             paramLabel = "IMAGE[,OPTION...]",
-            description =
-                    "Attach a disk created from this image. Options: readonly, limit=100MiB/s, iops=1000." + " Repeatable.")
+            description = "Attach a disk created from this image. Options: readonly, limit=100MiB/s, iops=1000."
+                    + " Repeatable.")
     private List<String> images = List.of();
 
     @Option(
@@ -60,21 +72,25 @@ final class RunCommand implements Callable<Integer> {
             description = "Set the guest's memory, such as 1GiB (default: 256MiB for an image, 512MiB for an ISO).")
     private String memory;
 
-    @Option(names = "--cpus", paramLabel = "N", converter = WholeCpus.class, description = "Set the number of virtual CPUs (default: 1).")
+    @Option(
+            names = "--cpus",
+            paramLabel = "N",
+            converter = WholeCpus.class,
+            description = "Set the number of virtual CPUs (default: 1).")
     private Integer cpus;
 
     @Option(
             names = "--cpu",
             paramLabel = "MODEL",
-            description =
-                    "Set the CPU model: host, x86-64-v2 or x86-64-v3. The last two allow migration between" + " hosts with different CPUs (default: host).")
+            description = "Set the CPU model: host, x86-64-v2 or x86-64-v3. The last two allow migration between"
+                    + " hosts with different CPUs (default: host).")
     private String cpu;
 
     @Option(
             names = "--kernel",
             paramLabel = "FILE",
-            description =
-                    "Boot this kernel file: Linux (bzImage or vmlinux) or another ELF64 kernel. It must have" + " the same path on every host (default without IMAGE: the built-in test guest).")
+            description = "Boot this kernel file: Linux (bzImage or vmlinux) or another ELF64 kernel. It must have"
+                    + " the same path on every host (default without IMAGE: the built-in test guest).")
     private Path kernel;
 
     @Option(names = "--initrd", paramLabel = "FILE", description = "Load this initial RAM disk with --kernel.")
@@ -83,26 +99,30 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--module",
             paramLabel = "FILE[,WORDS]",
-            description = "Load this file as a module of a Multiboot kernel, with WORDS as the module's command line." + " Repeatable.")
+            description = "Load this file as a module of a Multiboot kernel, with WORDS as the module's command line."
+                    + " Repeatable.")
     private List<String> modules = List.of();
 
     @Option(
             names = {"--cmdline", "--args"},
             paramLabel = "TEXT",
-            description = "Set the kernel command line. With an IMAGE, the text is appended to the image's kernel" + " command line.")
+            description = "Set the kernel command line. With an IMAGE, the text is appended to the image's kernel"
+                    + " command line.")
     private String args;
 
     @Option(
             names = "--boot",
             paramLabel = "HOW",
-            description = "Choose the boot protocol: auto, linux, pvh or elf64 (default: auto, detected from the" + " kernel file).")
+            description = "Choose the boot protocol: auto, linux, pvh or elf64 (default: auto, detected from the"
+                    + " kernel file).")
     private String boot;
 
     @Option(
             names = {"--net", "--network"},
             paramLabel = "NETWORK",
-            description =
-                    "Connect a network: nat, nat:8080:80 (NAT with a published port), bridge:NAME (a bridge on" + " the host) or none. Append ,limit=100Mbit to limit traffic in each direction. Repeatable" + " (default for an image: nat).")
+            description = "Connect a network: nat, nat:8080:80 (NAT with a published port), bridge:NAME (a bridge on"
+                    + " the host) or none. Append ,limit=100Mbit to limit traffic in each direction. Repeatable"
+                    + " (default for an image: nat).")
     private List<String> networks = List.of();
 
     @Option(
@@ -122,24 +142,29 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = "--alone",
-            description =
-                    "Run a bundle on a temporary node, without a cluster, until Ctrl-C. All its data is deleted" + " afterwards (default if no node is configured or running).")
+            description = "Run a bundle on a temporary node, without a cluster, until Ctrl-C. All its data is deleted"
+                    + " afterwards (default if no node is configured or running).")
     private boolean alone;
 
     @Option(
             names = "--restart",
             paramLabel = "POLICY",
-            description =
-                    "Set the restart policy: never, on-failure[:N], unless-stopped or always (default: never)." + " Without --host, the VM is also restarted on another host if its host dies, from its" + " images or the saved disks that it started from.")
+            description = "Set the restart policy: never, on-failure[:N], unless-stopped or always (default: never)."
+                    + " Without --host, the VM is also restarted on another host if its host dies, from its"
+                    + " images or the saved disks that it started from.")
     private String restart;
 
-    @Option(names = "--host", paramLabel = "HOST", description = "Run the VM on this host (default: chosen by the scheduler).")
+    @Option(
+            names = "--host",
+            paramLabel = "HOST",
+            description = "Run the VM on this host (default: chosen by the scheduler).")
     private String host;
 
     @Option(
             names = "--save-base",
             paramLabel = "BASE",
-            description = "Save the VM's memory, devices and disks as a base with this name once the guest prints the" + " --save-when line.")
+            description = "Save the VM's memory, devices and disks as a base with this name once the guest prints the"
+                    + " --save-when line.")
     private String saveBase;
 
     @Option(
@@ -152,11 +177,15 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--iso-boot",
             paramLabel = "HOW",
-            description =
-                    "Choose how an ISO boots: fast loads the kernel named in its boot menu directly, bios runs" + " its own boot loader on SeaBIOS (default: fast).")
+            description = "Choose how an ISO boots: fast loads the kernel named in its boot menu directly, bios runs"
+                    + " its own boot loader on SeaBIOS (default: fast).")
     private String isoBoot;
 
-    @Option(names = "--iso-entry", paramLabel = "ENTRY", description = "Boot this entry of the ISO's boot menu, given by number, title or id (default: the menu's" + " default entry).")
+    @Option(
+            names = "--iso-entry",
+            paramLabel = "ENTRY",
+            description = "Boot this entry of the ISO's boot menu, given by number, title or id (default: the menu's"
+                    + " default entry).")
     private String isoEntry;
 
     @Parameters(
@@ -165,7 +194,8 @@ final class RunCommand implements Callable<Integer> {
             paramLabel = "IMAGE",
             description = {
                 "What to run: the name of an image in the cluster;",
-                "or the path or URL of a .smolmachine bundle from 'stardust pack', which resumes where it" + " was packed;",
+                "or the path or URL of a .smolmachine bundle from 'stardust pack', which resumes where it"
+                        + " was packed;",
                 "or the path of an .iso file, which is imported and booted from the CD drive."
             })
     private String word;
@@ -195,19 +225,20 @@ final class RunCommand implements Callable<Integer> {
                 && BundleFile.seemsOne(CliContext.current().path(word))) {
             throw new CliException(
                     CliException.USAGE,
-                    word + " is a bundle, but 'run' recognizes bundles by the suffix " + BundleRun.SUFFIX + ": rename the file");
+                    word + " is a bundle, but 'run' recognizes bundles by the suffix " + BundleRun.SUFFIX
+                            + ": rename the file");
         }
         bundle.requireNone();
         if (alone) {
-            throw new CliException(
-                    CliException.USAGE,
-                    "--alone applies only to a " + BundleRun.SUFFIX + " bundle");
+            throw new CliException(CliException.USAGE, "--alone applies only to a " + BundleRun.SUFFIX + " bundle");
         }
         if (word != null && !word.endsWith(".iso")) {
             return runImage();
         }
         if (!command.isEmpty()) {
-            throw new CliException(CliException.USAGE, "an ISO cannot be given a COMMAND: start it without one, then use 'stardust console'");
+            throw new CliException(
+                    CliException.USAGE,
+                    "an ISO cannot be given a COMMAND: start it without one, then use 'stardust console'");
         }
         ofImage.requireNone();
         Path iso = word == null ? null : CliContext.current().path(word);
@@ -222,7 +253,8 @@ final class RunCommand implements Callable<Integer> {
         if (name == null) {
             throw new CliException(
                     CliException.USAGE,
-                    "run needs an IMAGE (see 'stardust image ls'), or --name for a VM that starts from --from," + " --kernel or the test guest");
+                    "run needs an IMAGE (see 'stardust image ls'), or --name for a VM that starts from --from,"
+                            + " --kernel or the test guest");
         }
         Map<String, Object> vm = common(false);
         put(vm, "base", base);
@@ -258,7 +290,9 @@ final class RunCommand implements Callable<Integer> {
                 || !command.isEmpty()) {
             throw new CliException(
                     CliException.USAGE,
-                    "the bundle " + word + " already defines its disks, kernel and command: omit COMMAND, --kernel, --initrd," + " --cmdline, --boot, --from, --disk, --hypervisor, --save-base, --iso-boot and --iso-entry");
+                    "the bundle " + word
+                            + " already defines its disks, kernel and command: omit COMMAND, --kernel, --initrd,"
+                            + " --cmdline, --boot, --from, --disk, --hypervisor, --save-base, --iso-boot and --iso-entry");
         }
         ofImage.requireNoneBut(true);
         Map<String, Object> vm = common(false);
@@ -341,7 +375,8 @@ final class RunCommand implements Callable<Integer> {
                     || boot != null) {
                 throw new CliException(
                         CliException.USAGE,
-                        "an IMAGE defines how it boots: omit either '" + word + "' or --kernel, --initrd, --boot, --from, --cd, --iso-boot and --iso-entry");
+                        "an IMAGE defines how it boots: omit either '" + word
+                                + "' or --kernel, --initrd, --boot, --from, --cd, --iso-boot and --iso-entry");
             }
             if (saveBase != null && !ofImage.detached()) {
                 throw new CliException(

@@ -20,7 +20,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "snapshot",
         mixinStandardHelpOptions = true,
-        description = {"Create, restore and manage VM snapshots.", "A snapshot holds a VM's memory, device state and disks at one point in time."}, footer = {"stardust snapshot create web", "stardust snapshot ls"},
+        description = {
+            "Create, restore and manage VM snapshots.",
+            "A snapshot holds a VM's memory, device state and disks at one point in time."
+        },
+        footer = {"stardust snapshot create web", "stardust snapshot ls"},
         subcommands = {
             SnapshotCommand.Create.class,
             SnapshotCommand.Ls.class,
@@ -38,12 +42,19 @@ final class SnapshotCommand {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = {"Take a snapshot of a VM.", "A running VM keeps running. For a stopped VM, only the disks are saved."}, footer = "stardust snapshot create web --name before-upgrade")
+            description = {
+                "Take a snapshot of a VM.",
+                "A running VM keeps running. For a stopped VM, only the disks are saved."
+            },
+            footer = "stardust snapshot create web --name before-upgrade")
     static final class Create extends AskCommand<Snapshot> {
         @Parameters(paramLabel = "VM", description = "Name of the VM.")
         private String vm;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "Name the snapshot (default: the VM's name followed by a number).")
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "Name the snapshot (default: the VM's name followed by a number).")
         private String name;
 
         @Option(
@@ -54,20 +65,22 @@ final class SnapshotCommand {
 
         @Option(
                 names = "--quiesce",
-                description = "Flush the guest's file systems first, and block writes to them while the snapshot is taken.")
+                description =
+                        "Flush the guest's file systems first, and block writes to them while the snapshot is taken.")
         private boolean quiesce;
 
         @Option(
                 names = "--type",
                 paramLabel = "TYPE",
-                description =
-                        "Choose the type: incremental is a child of the previous snapshot, full starts a new" + " snapshot tree, and disk, memory or device saves only that part (default: incremental).")
+                description = "Choose the type: incremental is a child of the previous snapshot, full starts a new"
+                        + " snapshot tree, and disk, memory or device saves only that part (default: incremental).")
         private String type;
 
         @Option(
                 names = "--level",
                 paramLabel = "N",
-                description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: the" + " --zstd-level of the VM's node).")
+                description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: the"
+                        + " --zstd-level of the VM's node).")
         private Integer level;
 
         @Spec
@@ -100,9 +113,13 @@ final class SnapshotCommand {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = "List snapshots as a tree, each below its parent.", footer = "stardust snapshot ls web")
+            description = "List snapshots as a tree, each below its parent.",
+            footer = "stardust snapshot ls web")
     static final class Ls extends AskCommand<Snapshot[]> {
-        @Parameters(paramLabel = "VM", arity = "0..1", description = "List only the snapshots of this VM (default: all VMs).")
+        @Parameters(
+                paramLabel = "VM",
+                arity = "0..1",
+                description = "List only the snapshots of this VM (default: all VMs).")
         private String vm;
 
         @Override
@@ -171,7 +188,8 @@ final class SnapshotCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Show a snapshot and its VM's configuration as JSON.", footer = "stardust snapshot inspect before-upgrade")
+            description = "Show a snapshot and its VM's configuration as JSON.",
+            footer = "stardust snapshot inspect before-upgrade")
     static final class Inspect extends AskCommand<Inspected> {
         @Parameters(paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
@@ -190,7 +208,11 @@ final class SnapshotCommand {
     @Command(
             name = "restore",
             mixinStandardHelpOptions = true,
-            description = {"Restore a VM to one of its snapshots.", "A snapshot of the current state is taken first, unless --forget is given."}, footer = "stardust snapshot restore web before-upgrade")
+            description = {
+                "Restore a VM to one of its snapshots.",
+                "A snapshot of the current state is taken first, unless --forget is given."
+            },
+            footer = "stardust snapshot restore web before-upgrade")
     static final class Restore extends AskCommand<Restored> {
         @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
         private String vm;
@@ -244,7 +266,11 @@ final class SnapshotCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove snapshots.", "Other snapshots, and VMs that were started from the removed ones, are not affected."}, footer = "stardust snapshot rm before-upgrade")
+            description = {
+                "Remove snapshots.",
+                "Other snapshots, and VMs that were started from the removed ones, are not affected."
+            },
+            footer = "stardust snapshot rm before-upgrade")
     static final class Remove extends ForEach {
         @Option(
                 names = {"-f", "--force"},
@@ -260,7 +286,11 @@ final class SnapshotCommand {
     @Command(
             name = "protect",
             mixinStandardHelpOptions = true,
-            description = {"Protect snapshots from removal.", "'snapshot rm', 'snapshot prune' and snapshot schedules do not remove a protected snapshot."}, footer = "stardust snapshot protect before-upgrade")
+            description = {
+                "Protect snapshots from removal.",
+                "'snapshot rm', 'snapshot prune' and snapshot schedules do not remove a protected snapshot."
+            },
+            footer = "stardust snapshot protect before-upgrade")
     static final class Protect extends ForEach {
         @Override
         Named change(ApiClient client, String snapshot) {
@@ -268,7 +298,11 @@ final class SnapshotCommand {
         }
     }
 
-    @Command(name = "unprotect", mixinStandardHelpOptions = true, description = "Allow protected snapshots to be removed again.", footer = "stardust snapshot unprotect before-upgrade")
+    @Command(
+            name = "unprotect",
+            mixinStandardHelpOptions = true,
+            description = "Allow protected snapshots to be removed again.",
+            footer = "stardust snapshot unprotect before-upgrade")
     static final class Unprotect extends ForEach {
         @Override
         Named change(ApiClient client, String snapshot) {

@@ -11,7 +11,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "diff",
         mixinStandardHelpOptions = true,
-        description = {"List the files that changed since a snapshot.", "Files are marked as added (A), changed (C) or deleted (D)."}, footer = "stardust snapshot diff before-upgrade")
+        description = {
+            "List the files that changed since a snapshot.",
+            "Files are marked as added (A), changed (C) or deleted (D)."
+        },
+        footer = "stardust snapshot diff before-upgrade")
 final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
     @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
     private String snapshot;

@@ -19,7 +19,8 @@ final class SnapshotFileCommands {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Save a snapshot as a bundle, like 'stardust pack'.", footer = "stardust snapshot export before-upgrade web.smolmachine")
+            description = "Save a snapshot as a bundle, like 'stardust pack'.",
+            footer = "stardust snapshot export before-upgrade web.smolmachine")
     static final class Export extends Packing {
         @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
@@ -36,7 +37,11 @@ final class SnapshotFileCommands {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description = {"Import a bundle as a snapshot.", "Start VMs from the snapshot with 'stardust run --from' or 'stardust clone'."}, footer = "stardust snapshot import --name golden web.smolmachine")
+            description = {
+                "Import a bundle as a snapshot.",
+                "Start VMs from the snapshot with 'stardust run --from' or 'stardust clone'."
+            },
+            footer = "stardust snapshot import --name golden web.smolmachine")
     static final class Import extends AskCommand<Named> {
         @Mixin
         private BundleRun bundle;
@@ -44,7 +49,10 @@ final class SnapshotFileCommands {
         @Parameters(paramLabel = "FILE", description = "Path or URL of the bundle.")
         private String file;
 
-        @Option(names = "--name", paramLabel = "NAME", description = "Name the snapshot (default: the name of the VM in the bundle).")
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "Name the snapshot (default: the name of the VM in the bundle).")
         private String name;
 
         @Option(

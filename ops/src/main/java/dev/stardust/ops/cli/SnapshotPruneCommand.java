@@ -20,8 +20,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "prune",
         mixinStandardHelpOptions = true,
-        description = {"Remove the older snapshots of a VM.", "Protected snapshots, the snapshot for failover and the snapshots of earlier VMs with the"
-+ " same name are kept."}, footer = "stardust snapshot prune web --keep-last 5")
+        description = {
+            "Remove the older snapshots of a VM.",
+            "Protected snapshots, the snapshot for failover and the snapshots of earlier VMs with the"
+                    + " same name are kept."
+        },
+        footer = "stardust snapshot prune web --keep-last 5")
 final class SnapshotPruneCommand extends AskCommand<Named[]> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;

@@ -20,7 +20,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "stats",
         mixinStandardHelpOptions = true,
-        description = {"Show live CPU, memory, network and disk usage of VMs.", "The figures come from the guest agent and are refreshed every second."}, footer = {"stardust stats", "stardust stats --no-stream web"})
+        description = {
+            "Show live CPU, memory, network and disk usage of VMs.",
+            "The figures come from the guest agent and are refreshed every second."
+        },
+        footer = {"stardust stats", "stardust stats --no-stream web"})
 final class StatsCommand implements Callable<Integer> {
     private static final long ROUND_MS = 1_000;
     private static final String CLEAR = "\033[H\033[J";

@@ -21,7 +21,6 @@ abstract class StoreAction implements Callable<Integer> {
 
     abstract void act(LocalStore local) throws IOException;
 
-
     /** Runs the command against the cluster when no store is given. Returns false if the command requires a store. */
     boolean didWithoutStore() throws IOException {
         return false;

@@ -12,14 +12,15 @@ final class StoreOption {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "Use the local chunk store in this directory, creating it if needed. No node is needed" + " (default: $STARDUST_STORE).")
+            description = "Use the local chunk store in this directory, creating it if needed. No node is needed"
+                    + " (default: $STARDUST_STORE).")
     private Path folder;
 
     @Option(
             names = "--zstd-level",
             paramLabel = "N",
-            description =
-                    "With --store, set the zstd compression level for new data, from 1 (fastest) to 19" + " (smallest) (default: $STARDUST_ZSTD_LEVEL, else " + ChunkCodec.DEFAULT_LEVEL + ").")
+            description = "With --store, set the zstd compression level for new data, from 1 (fastest) to 19"
+                    + " (smallest) (default: $STARDUST_ZSTD_LEVEL, else " + ChunkCodec.DEFAULT_LEVEL + ").")
     private Integer zstdLevel;
 
     boolean isGiven() {
@@ -48,7 +49,8 @@ final class StoreOption {
     LocalStore open() throws IOException {
         if (!isGiven()) {
             throw new CliException(
-                    CliException.USAGE, "this command works only on a local chunk store: specify its directory with --store");
+                    CliException.USAGE,
+                    "this command works only on a local chunk store: specify its directory with --store");
         }
         try {
             return LocalStore.open(folder(), zstdLevel());

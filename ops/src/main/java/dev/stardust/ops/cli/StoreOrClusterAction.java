@@ -19,8 +19,7 @@ abstract class StoreOrClusterAction extends VolumeAction {
     /** Rejects a cluster-only option that was combined with {@code --store}. */
     static void requireCluster(boolean typed, String options) {
         if (typed) {
-            throw new CliException(
-                    CliException.USAGE, options + " applies only to cluster volumes: omit --store");
+            throw new CliException(CliException.USAGE, options + " applies only to cluster volumes: omit --store");
         }
     }
 }

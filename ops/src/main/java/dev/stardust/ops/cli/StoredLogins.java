@@ -89,7 +89,8 @@ final class StoredLogins {
         } catch (IOException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "cannot read the registry credentials in " + file + ": fix or remove the file (" + e.getClass().getSimpleName() + ")");
+                    "cannot read the registry credentials in " + file + ": fix or remove the file ("
+                            + e.getClass().getSimpleName() + ")");
         }
         String host = repository.substring(0, repository.indexOf('/'));
         // Docker knows its own registry by an old URL, Podman by its host name.
@@ -153,7 +154,11 @@ final class StoredLogins {
     /** Queries a Docker credential helper. Returns null if it has no credentials for the registry. */
     private Login ofHelper(String name, String host) {
         if (!name.matches("[A-Za-z0-9_.-]+")) {
-            throw new CliException(CliException.REFUSED, "'" + name + "' is not a valid name for a credential helper: check credsStore and credHelpers in your" + " Docker or Podman configuration");
+            throw new CliException(
+                    CliException.REFUSED,
+                    "'" + name
+                            + "' is not a valid name for a credential helper: check credsStore and credHelpers in your"
+                            + " Docker or Podman configuration");
         }
         String program = "docker-credential-" + name;
         try {
@@ -166,7 +171,8 @@ final class StoredLogins {
             if (!helper.waitFor(HELPER_S, TimeUnit.SECONDS)) {
                 helper.destroyForcibly();
                 throw new CliException(
-                        CliException.TIMEOUT, "the credential helper " + program + " did not respond within " + HELPER_S + " s");
+                        CliException.TIMEOUT,
+                        "the credential helper " + program + " did not respond within " + HELPER_S + " s");
             }
             if (helper.exitValue() != 0) {
                 return null;
@@ -177,7 +183,8 @@ final class StoredLogins {
             return user.equals(TOKEN_USER) ? new Login(user, null, secret) : new Login(user, secret, null);
         } catch (IOException e) {
             throw new CliException(
-                    CliException.REFUSED, "cannot get registry credentials from the helper " + program + ": check that it is installed");
+                    CliException.REFUSED,
+                    "cannot get registry credentials from the helper " + program + ": check that it is installed");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(CliException.INTERNAL, "interrupted");

@@ -40,8 +40,11 @@ final class Suggestions {
      * @param typed the command as the user typed it, without "stardust"
      */
     static String unknownCommand(CommandLine group, String typed, String name) {
-        return "there is no command '" + Printable.of(typed) + "': see " + group.getCommandSpec().qualifiedName() + " --help"
-                + suggest(group, name).map(command -> System.lineSeparator() + "Did you mean " + command + "?").orElse("");
+        return "there is no command '" + Printable.of(typed) + "': see "
+                + group.getCommandSpec().qualifiedName() + " --help"
+                + suggest(group, name)
+                        .map(command -> System.lineSeparator() + "Did you mean " + command + "?")
+                        .orElse("");
     }
 
     private static Optional<String> suggest(CommandLine group, String name) {

@@ -43,7 +43,8 @@ final class Template {
         this.text = text.replace("\\t", "\t").replace("\\n", "\n");
         if (FIELD.matcher(text).replaceAll("").contains("{{")) {
             throw new CliException(
-                    CliException.USAGE, "--format supports only field references, as in '{{.name}} {{.state}}', not '" + text + "'");
+                    CliException.USAGE,
+                    "--format supports only field references, as in '{{.name}} {{.state}}', not '" + text + "'");
         }
     }
 

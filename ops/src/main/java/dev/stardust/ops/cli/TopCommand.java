@@ -13,7 +13,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "top",
         mixinStandardHelpOptions = true,
-        description = {"List the processes in a VM.", "Runs the guest's own ps program."}, footer = {"stardust top web", "stardust top web -- -ef"})
+        description = {"List the processes in a VM.", "Runs the guest's own ps program."},
+        footer = {"stardust top web", "stardust top web -- -ef"})
 final class TopCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -21,7 +22,11 @@ final class TopCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Parameters(index = "1..*", arity = "0..*", paramLabel = "OPTION", description = "Options to pass to ps, after '--'.")
+    @Parameters(
+            index = "1..*",
+            arity = "0..*",
+            paramLabel = "OPTION",
+            description = "Options to pass to ps, after '--'.")
     private List<String> options = List.of();
 
     @Spec

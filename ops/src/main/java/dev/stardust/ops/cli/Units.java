@@ -43,7 +43,8 @@ public final class Units {
     static int seconds(String option, String text) {
         Matcher time = Pattern.compile("([0-9]{1,5})([smh])").matcher(text);
         if (!time.matches()) {
-            throw new CliException(CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'");
+            throw new CliException(
+                    CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'");
         }
         return Integer.parseInt(time.group(1)) * Map.of("m", 60, "h", 3600).getOrDefault(time.group(2), 1);
     }

@@ -21,7 +21,8 @@ final class UpkeepCommands {
     @Command(
             name = "explain",
             mixinStandardHelpOptions = true,
-            description = "Explain why a VM is on its host, or why it is waiting.", footer = "stardust explain web")
+            description = "Explain why a VM is on its host, or why it is waiting.",
+            footer = "stardust explain web")
     static final class Explain extends AskCommand<Upkeep.Explanation> {
         @Parameters(paramLabel = "VM", description = "Name of the VM.")
         private String vm;
@@ -46,14 +47,20 @@ final class UpkeepCommands {
     @Command(
             name = "rebalance",
             mixinStandardHelpOptions = true,
-            description = {"Migrate VMs to even out the load on the hosts.", "Also moves VMs to hosts that satisfy their placement rules."}, footer = "stardust rebalance --dry-run")
+            description = {
+                "Migrate VMs to even out the load on the hosts.",
+                "Also moves VMs to hosts that satisfy their placement rules."
+            },
+            footer = "stardust rebalance --dry-run")
     static final class Rebalance extends AskCommand<Upkeep.Balance> {
         @Option(names = "--dry-run", description = "Show the planned migrations and their reasons, and move nothing.")
         private boolean dryRun;
 
         @Option(
                 names = {"-f", "--force"},
-                description = "Also move VMs behind NAT that have published ports or open connections, which a migration" + " breaks.")
+                description =
+                        "Also move VMs behind NAT that have published ports or open connections, which a migration"
+                                + " breaks.")
         private boolean force;
 
         @Override
@@ -93,12 +100,16 @@ final class UpkeepCommands {
     @Command(
             name = "prune",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Free the disk space of removed data on all hosts.", "Runs garbage collection now. It first waits for imports and snapshots in progress."}, footer = "stardust prune")
+            description = {
+                "Free the disk space of removed data on all hosts.",
+                "Runs garbage collection now. It first waits for imports and snapshots in progress."
+            },
+            footer = "stardust prune")
     static final class Prune extends AskCommand<Upkeep.Freed> {
         @Option(
                 names = "--boots",
-                description = "Also delete cached boots, which can keep the data of removed images. The next start of" + " each image is slower.")
+                description = "Also delete cached boots, which can keep the data of removed images. The next start of"
+                        + " each image is slower.")
         private boolean boots;
 
         @Override
@@ -117,14 +128,15 @@ final class UpkeepCommands {
     @Command(
             name = "set",
             mixinStandardHelpOptions = true,
-            description = "Show the cluster settings, or change one.", footer = {"stardust cluster set", "stardust cluster set rebalance off"})
+            description = "Show the cluster settings, or change one.",
+            footer = {"stardust cluster set", "stardust cluster set rebalance off"})
     static final class Settings extends AskCommand<Upkeep.Setting[]> {
         @Parameters(
                 index = "0",
                 paramLabel = "NAME",
                 arity = "0..1",
-                description =
-                        "Setting to change: rebalance or collect (on or off); rebalance-after, collect-after or" + " voter-after (in seconds); or cpu-baseline (default: show all settings).")
+                description = "Setting to change: rebalance or collect (on or off); rebalance-after, collect-after or"
+                        + " voter-after (in seconds); or cpu-baseline (default: show all settings).")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")
@@ -133,7 +145,9 @@ final class UpkeepCommands {
         @Override
         Upkeep.Setting[] ask(ApiClient client) {
             if (name != null && value == null) {
-                throw new CliException(CliException.USAGE, "the setting " + name + " needs a VALUE; run 'stardust cluster set' to show all settings");
+                throw new CliException(
+                        CliException.USAGE,
+                        "the setting " + name + " needs a VALUE; run 'stardust cluster set' to show all settings");
             }
             return name == null
                     ? client.ask(Upkeep.SETTINGS, null)
@@ -155,12 +169,17 @@ final class UpkeepCommands {
     @Command(
             name = "label",
             mixinStandardHelpOptions = true,
-            description = "Show or change the labels of a host.", footer = "stardust node label node-2 disk=ssd")
+            description = "Show or change the labels of a host.",
+            footer = "stardust node label node-2 disk=ssd")
     static final class Label extends AskCommand<Upkeep.Labels> {
         @Parameters(index = "0", paramLabel = "HOST", description = "Name of the host.")
         private String host;
 
-        @Parameters(index = "1..*", paramLabel = "NAME=TEXT", arity = "0..*", description = "Labels to set. NAME= with no text removes a label.")
+        @Parameters(
+                index = "1..*",
+                paramLabel = "NAME=TEXT",
+                arity = "0..*",
+                description = "Labels to set. NAME= with no text removes a label.")
         private Map<String, String> labels = new TreeMap<>();
 
         @Override

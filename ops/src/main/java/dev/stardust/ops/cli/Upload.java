@@ -264,7 +264,8 @@ final class Upload {
             Thread.sleep(PAUSE_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new CliException(CliException.INTERNAL, "interrupted; run the same command again to resume the upload");
+            throw new CliException(
+                    CliException.INTERNAL, "interrupted; run the same command again to resume the upload");
         }
     }
 }

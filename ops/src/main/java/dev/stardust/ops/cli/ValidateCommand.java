@@ -12,7 +12,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "validate",
         mixinStandardHelpOptions = true,
-        description = {"Check a deployment file without changing anything.", "The file is checked against the cluster, for example that its images exist."}, footer = "stardust validate shop.yaml")
+        description = {
+            "Check a deployment file without changing anything.",
+            "The file is checked against the cluster, for example that its images exist."
+        },
+        footer = "stardust validate shop.yaml")
 final class ValidateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;

@@ -17,9 +17,13 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "volume",
         mixinStandardHelpOptions = true,
-        description = {"Manage volumes: persistent disks that outlive VMs.", "By default these commands work on the cluster's volumes, which 'stardust run -v' mounts in"
-+ " VMs. With --store they work on a local chunk store, where a volume starts empty or as a"
-+ " copy-on-write layer over an image or another volume."}, footer = {"stardust volume create data", "stardust volume ls"},
+        description = {
+            "Manage volumes: persistent disks that outlive VMs.",
+            "By default these commands work on the cluster's volumes, which 'stardust run -v' mounts in"
+                    + " VMs. With --store they work on a local chunk store, where a volume starts empty or as a"
+                    + " copy-on-write layer over an image or another volume."
+        },
+        footer = {"stardust volume create data", "stardust volume ls"},
         subcommands = {
             VolumeListCommands.Create.class,
             VolumeListCommands.Ls.class,
@@ -42,8 +46,11 @@ final class VolumeCommand {
     @Command(
             name = "clone",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Clone a volume or a volume snapshot (VOLUME@NAME).", "The clones share their data with the source."}, footer = "stardust volume clone data data-test")
+            description = {
+                "Clone a volume or a volume snapshot (VOLUME@NAME).",
+                "The clones share their data with the source."
+            },
+            footer = "stardust volume clone data data-test")
     static final class Clone extends StoreOrClusterAction {
         @Option(
                 names = "--host",
@@ -75,8 +82,12 @@ final class VolumeCommand {
     @Command(
             name = "seal",
             mixinStandardHelpOptions = true,
-            description = {"Create an image from a volume in a local chunk store.", "All layers of the volume are merged into the image. The volume stays usable, as a layer"
-+ " over the new image."}, footer = "stardust volume seal --store ./store data golden")
+            description = {
+                "Create an image from a volume in a local chunk store.",
+                "All layers of the volume are merged into the image. The volume stays usable, as a layer"
+                        + " over the new image."
+            },
+            footer = "stardust volume seal --store ./store data golden")
     static final class Seal extends VolumeAction {
         @Parameters(index = "1", paramLabel = "IMAGE", description = "Name of the new image.")
         private String image;
@@ -91,15 +102,25 @@ final class VolumeCommand {
     @Command(
             name = "reset",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Reset a volume to its initial contents or to a snapshot.", "In a cluster, a snapshot of the current contents is taken first, unless --forget is given."
-+ " In a local chunk store, all writes since the volume was created, cloned, sealed or resized"
-+ " are discarded without a snapshot."}, footer = {"stardust volume reset data", "stardust volume reset data data@1"})
+            description = {
+                "Reset a volume to its initial contents or to a snapshot.",
+                "In a cluster, a snapshot of the current contents is taken first, unless --forget is given."
+                        + " In a local chunk store, all writes since the volume was created, cloned, sealed or resized"
+                        + " are discarded without a snapshot."
+            },
+            footer = {"stardust volume reset data", "stardust volume reset data data@1"})
     static final class Reset extends StoreOrClusterAction {
-        @Parameters(index = "1", arity = "0..1", paramLabel = "SNAPSHOT", description = "Snapshot to restore (default: the volume's initial contents).")
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "SNAPSHOT",
+                description = "Snapshot to restore (default: the volume's initial contents).")
         private String snapshot;
 
-        @Option(names = "--to", paramLabel = "SNAPSHOT", description = "Restore this snapshot; the same as the SNAPSHOT argument.")
+        @Option(
+                names = "--to",
+                paramLabel = "SNAPSHOT",
+                description = "Restore this snapshot; the same as the SNAPSHOT argument.")
         private String option;
 
         @Option(names = "--forget", description = "Do not take a snapshot of the current contents first.")
@@ -113,7 +134,8 @@ final class VolumeCommand {
             String to = snapshot == null ? option : snapshot;
             Volumes.WentBack done =
                     Jobs.run(client, Volumes.RESET, new Volumes.GoBack(to, forget), name, state -> {}, name);
-            out().println(name + " was reset to " + (to == null ? "its initial contents" : to) + (done.kept() == null ? "" : "; its previous contents are saved as " + done.kept()));
+            out().println(name + " was reset to " + (to == null ? "its initial contents" : to)
+                    + (done.kept() == null ? "" : "; its previous contents are saved as " + done.kept()));
             if (done.earlierVolume() != null) {
                 out().println("Snapshot " + to + " belongs to an earlier volume, which has been removed.");
             }
@@ -130,10 +152,13 @@ final class VolumeCommand {
     @Command(
             name = "resize",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Change the size of a volume.", "A cluster volume can only grow; its file system grows at the next mount. A volume in a"
-+ " local chunk store can also shrink: data beyond the new size is lost, and added space reads"
-+ " as zeros."}, footer = "stardust volume resize data 20GiB")
+            description = {
+                "Change the size of a volume.",
+                "A cluster volume can only grow; its file system grows at the next mount. A volume in a"
+                        + " local chunk store can also shrink: data beyond the new size is lost, and added space reads"
+                        + " as zeros."
+            },
+            footer = "stardust volume resize data 20GiB")
     static final class Resize extends StoreOrClusterAction {
         @Parameters(index = "1", paramLabel = "SIZE", converter = Bytes.class, description = "New size, such as 20GiB.")
         private long sizeBytes;
@@ -154,7 +179,8 @@ final class VolumeCommand {
     @Command(
             name = "dedup",
             mixinStandardHelpOptions = true,
-            description = "Deduplicate the data written to volumes in a local chunk store.", footer = "stardust volume dedup --store ./store")
+            description = "Deduplicate the data written to volumes in a local chunk store.",
+            footer = "stardust volume dedup --store ./store")
     static final class Dedup extends StoreAction {
         @Parameters(arity = "0..*", paramLabel = "NAME", description = "Volumes to deduplicate (default: all).")
         private List<String> names;
@@ -171,7 +197,8 @@ final class VolumeCommand {
     @Command(
             name = "snapshot",
             mixinStandardHelpOptions = true,
-            description = "Take a snapshot of a cluster volume, even while it is in use.", footer = "stardust volume snapshot data --name nightly")
+            description = "Take a snapshot of a cluster volume, even while it is in use.",
+            footer = "stardust volume snapshot data --name nightly")
     static final class Snapshot extends AskCommand<Volumes.Moment> {
         @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
         private String volume;
@@ -196,21 +223,30 @@ final class VolumeCommand {
     @Command(
             name = "import",
             mixinStandardHelpOptions = true,
-            description = "Create a cluster volume from a directory, tar archive or ext4 image.", footer = "stardust volume import site ./public")
+            description = "Create a cluster volume from a directory, tar archive or ext4 image.",
+            footer = "stardust volume import site ./public")
     static final class Import extends AskCommand<Volumes.Volume> {
         @Parameters(index = "0", paramLabel = "NAME", description = "Name of the new volume.")
         private String name;
 
-        @Parameters(index = "1", paramLabel = "FILE", description = "Local directory, tar archive or ext4 disk image, or - for standard input.")
+        @Parameters(
+                index = "1",
+                paramLabel = "FILE",
+                description = "Local directory, tar archive or ext4 disk image, or - for standard input.")
         private Path file;
 
         @Option(
                 names = "--size",
                 paramLabel = "SIZE",
-                description = "Set the volume's size, such as 10GiB (default: the size of the disk image, or the size of" + " the files plus 128MiB).")
+                description =
+                        "Set the volume's size, such as 10GiB (default: the size of the disk image, or the size of"
+                                + " the files plus 128MiB).")
         private String size;
 
-        @Option(names = "--host", paramLabel = "HOST", description = "Create the volume on this host (default: the host of the node you connect to).")
+        @Option(
+                names = "--host",
+                paramLabel = "HOST",
+                description = "Create the volume on this host (default: the host of the node you connect to).")
         private String host;
 
         @Override

@@ -47,14 +47,19 @@ final class VolumeDataCommands {
                 long bytes = length != null ? length : Math.max(0, volume.sizeBytes() - offset);
                 if (offset > volume.sizeBytes() || bytes > volume.sizeBytes() - offset) {
                     throw new CliException(
-                            CliException.USAGE, "the range is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
+                            CliException.USAGE,
+                            "the range is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
                 }
                 act(volume, bytes);
             }
         }
     }
 
-    @Command(name = "read", mixinStandardHelpOptions = true, description = "Write bytes of a volume in a local chunk store to standard output.", footer = "stardust volume read --store ./store data --offset 1MiB --length 4KiB")
+    @Command(
+            name = "read",
+            mixinStandardHelpOptions = true,
+            description = "Write bytes of a volume in a local chunk store to standard output.",
+            footer = "stardust volume read --store ./store data --offset 1MiB --length 4KiB")
     static final class Read extends OfRange {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
@@ -67,7 +72,8 @@ final class VolumeDataCommands {
     @Command(
             name = "discard",
             mixinStandardHelpOptions = true,
-            description = "Zero a range of a volume in a local chunk store and free its space.", footer = "stardust volume discard --store ./store data --offset 1GiB --length 512MiB")
+            description = "Zero a range of a volume in a local chunk store and free its space.",
+            footer = "stardust volume discard --store ./store data --offset 1GiB --length 512MiB")
     static final class Discard extends OfRange {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
@@ -79,9 +85,16 @@ final class VolumeDataCommands {
     @Command(
             name = "write",
             mixinStandardHelpOptions = true,
-            description = {"Write a file into a volume in a local chunk store.", "The data is durable when the command exits."}, footer = "stardust volume write --store ./store data disk.raw")
+            description = {
+                "Write a file into a volume in a local chunk store.",
+                "The data is durable when the command exits."
+            },
+            footer = "stardust volume write --store ./store data disk.raw")
     static final class Write extends VolumeAction {
-        @Parameters(index = "1", paramLabel = "FILE", description = "File to write into the volume, or - for standard input.")
+        @Parameters(
+                index = "1",
+                paramLabel = "FILE",
+                description = "File to write into the volume, or - for standard input.")
         private Path file;
 
         @Option(
@@ -99,7 +112,8 @@ final class VolumeDataCommands {
                     LayeredVolume volume = local.volumes().open(name)) {
                 if (offset > volume.sizeBytes()) {
                     throw new CliException(
-                            CliException.USAGE, "--offset is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
+                            CliException.USAGE,
+                            "--offset is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
                 }
                 out().printf("%s written%n", Units.bytes(VolumeStreams.write(volume, offset, from)));
             }
@@ -109,9 +123,17 @@ final class VolumeDataCommands {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Export a volume to a sparse raw file, or serve it over NBD.", footer = {"stardust volume export data data.ext4", "stardust volume export --store ./store data --nbd /tmp/data.sock"})
+            description = "Export a volume to a sparse raw file, or serve it over NBD.",
+            footer = {
+                "stardust volume export data data.ext4",
+                "stardust volume export --store ./store data --nbd /tmp/data.sock"
+            })
     static final class Export extends StoreOrClusterAction {
-        @Parameters(index = "1", arity = "0..1", paramLabel = "FILE", description = "File to create. Required unless --nbd is given.")
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "FILE",
+                description = "File to create. Required unless --nbd is given.")
         private Path file;
 
         @Option(
@@ -151,7 +173,8 @@ final class VolumeDataCommands {
             if (file.toString().matches("-|.*\\.(tar|tgz|gz|zip|qcow2)") || Files.isDirectory(file)) {
                 throw new CliException(
                         CliException.USAGE,
-                        "a volume can only be exported to a new raw disk file, like " + name + ".ext4; to get files or a tar archive, use 'stardust cp' with a VM that mounts the volume");
+                        "a volume can only be exported to a new raw disk file, like " + name
+                                + ".ext4; to get files or a tar archive, use 'stardust cp' with a VM that mounts the volume");
             }
             String manifest = Jobs.run(client, Volumes.EXPORT, null, name, state -> {}, name)
                     .manifest();
@@ -172,8 +195,12 @@ final class VolumeDataCommands {
     @Command(
             name = "diff",
             mixinStandardHelpOptions = true,
-            description = {"List the ranges in which two volumes of a local chunk store differ.", "Prints an offset and a length in bytes per range. Only data written since the volumes"
-+ " diverged is read."}, footer = "stardust volume diff --store ./store data data-test")
+            description = {
+                "List the ranges in which two volumes of a local chunk store differ.",
+                "Prints an offset and a length in bytes per range. Only data written since the volumes"
+                        + " diverged is read."
+            },
+            footer = "stardust volume diff --store ./store data data-test")
     static final class Diff extends StoreAction {
         @Mixin
         private OutputOptions output;

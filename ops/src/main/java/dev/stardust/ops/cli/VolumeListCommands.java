@@ -28,7 +28,8 @@ final class VolumeListCommands {
     static String inMib(long sizeBytes) {
         if (sizeBytes < BYTES_PER_MIB) {
             throw new CliException(
-                    CliException.USAGE, "a cluster volume must be at least 16MiB: write the size with a unit, like 512M or 10G");
+                    CliException.USAGE,
+                    "a cluster volume must be at least 16MiB: write the size with a unit, like 512M or 10G");
         }
         return ((sizeBytes - 1) / BYTES_PER_MIB + 1) + "MiB";
     }
@@ -55,7 +56,8 @@ final class VolumeListCommands {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = {"Create a volume.", "Only written data uses space, whatever the volume's size."}, footer = "stardust volume create data --size 20GiB")
+            description = {"Create a volume.", "Only written data uses space, whatever the volume's size."},
+            footer = "stardust volume create data --size 20GiB")
     static final class Create extends OfBoth {
         @Parameters(paramLabel = "NAME", description = "Name of the new volume.")
         private String name;
@@ -64,16 +66,21 @@ final class VolumeListCommands {
                 names = "--size",
                 paramLabel = "SIZE",
                 converter = Bytes.class,
-                description = "Set the volume's size, such as 20GiB (default: 10GiB; with --store, either --size or" + " --image is required).")
+                description = "Set the volume's size, such as 20GiB (default: 10GiB; with --store, either --size or"
+                        + " --image is required).")
         private Long sizeBytes;
 
-        @Option(names = "--image", paramLabel = "IMAGE", description = "With --store, start the volume with the contents of this image.")
+        @Option(
+                names = "--image",
+                paramLabel = "IMAGE",
+                description = "With --store, start the volume with the contents of this image.")
         private String image;
 
         @Option(
                 names = "--host",
                 paramLabel = "HOST",
-                description = "Create the volume on this host (default: the host of the node you connect to). Not with" + " --store.")
+                description = "Create the volume on this host (default: the host of the node you connect to). Not with"
+                        + " --store.")
         private String host;
 
         @Option(
@@ -123,8 +130,12 @@ final class VolumeListCommands {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = {"List volumes.", "For cluster volumes, this shows the VMs that use them. With --store, it shows how much"
-+ " data each volume has written."}, footer = "stardust volume ls")
+            description = {
+                "List volumes.",
+                "For cluster volumes, this shows the VMs that use them. With --store, it shows how much"
+                        + " data each volume has written."
+            },
+            footer = "stardust volume ls")
     static final class Ls extends OfBoth {
         @Option(names = "--snapshots", description = "List volume snapshots instead of volumes.")
         private boolean snapshots;
@@ -201,7 +212,11 @@ final class VolumeListCommands {
         }
     }
 
-    @Command(name = "inspect", mixinStandardHelpOptions = true, description = "Show volumes as JSON.", footer = "stardust volume inspect data")
+    @Command(
+            name = "inspect",
+            mixinStandardHelpOptions = true,
+            description = "Show volumes as JSON.",
+            footer = "stardust volume inspect data")
     static final class Inspect extends OfBoth {
         @Parameters(arity = "1..*", paramLabel = "NAME", description = "Volumes to show.")
         private List<String> names;
@@ -228,8 +243,11 @@ final class VolumeListCommands {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description =
-                    {"Remove volumes that no VM uses.", "In a local chunk store, run 'stardust image gc' afterwards to free the space."}, footer = "stardust volume rm data")
+            description = {
+                "Remove volumes that no VM uses.",
+                "In a local chunk store, run 'stardust image gc' afterwards to free the space."
+            },
+            footer = "stardust volume rm data")
     static final class Remove extends OfBoth {
         @Parameters(
                 arity = "1..*",

@@ -18,7 +18,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "wait",
         mixinStandardHelpOptions = true,
-        description = "Wait until VMs stop, and print their exit codes.", footer = "stardust wait job-1 job-2")
+        description = "Wait until VMs stop, and print their exit codes.",
+        footer = "stardust wait job-1 job-2")
 final class WaitCommand implements Callable<Integer> {
     private static final long POLL_MS = 200;
     private static final int UNKNOWN = -1;

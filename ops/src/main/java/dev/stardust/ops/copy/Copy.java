@@ -170,7 +170,8 @@ public final class Copy {
             inFile = same == null;
         } else if (!entry.isLink()) {
             skipping = true;
-            skipped.accept("skipping " + new String(Place.joined(root, entry.path()), StandardCharsets.UTF_8) + ": it is a device, a socket or a pipe");
+            skipped.accept("skipping " + new String(Place.joined(root, entry.path()), StandardCharsets.UTF_8)
+                    + ": it is a device, a socket or a pipe");
             return;
         }
         ArchiveEntry placed = entry.at(

@@ -42,7 +42,8 @@ public final class LocalAgent implements AgentCommand.Program {
         }
         URL resource = GuestAgent.class.getResource("stardust-agent");
         if (resource == null) {
-            throw new IOException("the guest agent is missing from this installation: rebuild it with './stardust build'");
+            throw new IOException(
+                    "the guest agent is missing from this installation: rebuild it with './stardust build'");
         }
         if (resource.getProtocol().equals("file")) {
             return new LocalAgent(start(Path.of(URI.create(resource.toString())), arguments));

@@ -20,7 +20,8 @@ final class Place {
         boolean slash = typed.endsWith("/");
         if (!there.isThere()) {
             if (slash && !source.isFolder()) {
-                throw new CopyException("the directory " + typed + " does not exist: create it first, or omit the trailing /");
+                throw new CopyException(
+                        "the directory " + typed + " does not exist: create it first, or omit the trailing /");
             }
             if (!there.again() && !parents) {
                 throw new CopyException("the parent directory of " + typed + " does not exist: create it first");
@@ -31,8 +32,8 @@ final class Place {
             return name.isEmpty() ? there.path() : joined(latin(trimmed(there)), bytes("/" + name));
         }
         if (source.isFolder() || slash) {
-            throw new CopyException(
-                    typed + " is not a directory" + (source.isFolder() ? ": cannot overwrite a file with a directory" : ""));
+            throw new CopyException(typed + " is not a directory"
+                    + (source.isFolder() ? ": cannot overwrite a file with a directory" : ""));
         }
         return there.path();
     }

@@ -90,7 +90,9 @@ final class TarTarget {
     private void data(byte[] bytes) throws IOException {
         if (untold != null) {
             if (untold.size() + bytes.length > MOST_UNTOLD_BYTES) {
-                throw new CopyException("cannot put " + file.getName() + " into a tar archive: it reports a size of 0 but has more than " + (MOST_UNTOLD_BYTES >> 20) + " MiB of data");
+                throw new CopyException("cannot put " + file.getName()
+                        + " into a tar archive: it reports a size of 0 but has more than " + (MOST_UNTOLD_BYTES >> 20)
+                        + " MiB of data");
             }
             untold.writeBytes(bytes);
             return;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.demo;
 
-import dev.stardust.ops.local.LocalNode;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
+import dev.stardust.ops.local.LocalNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -66,8 +66,7 @@ public final class Checker {
     private Claim nodeProcesses() {
         List<String> wrong = new ArrayList<>();
         expected.nodes().forEach((name, data) -> {
-            int count = ProcessTable.of(LocalNode.NODE_MAIN, Path.of(data))
-                    .size();
+            int count = ProcessTable.of(LocalNode.NODE_MAIN, Path.of(data)).size();
             int wanted = name.equals(expected.dead()) ? 0 : 1;
             if (count != wanted) {
                 wrong.add(name + " has " + count + " node processes, not " + wanted);
@@ -154,9 +153,7 @@ public final class Checker {
             }
         }
         return Claim.of(
-                "the guests' own checks of memory and disk find no error",
-                wrong,
-                blocks + " disk blocks verified");
+                "the guests' own checks of memory and disk find no error", wrong, blocks + " disk blocks verified");
     }
 
     private Claim migratedGoesOn(Map<String, Heartbeat> after) {

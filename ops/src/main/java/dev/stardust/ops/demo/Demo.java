@@ -116,10 +116,12 @@ public final class Demo {
                     + host.path("role").asText() + "  " + host.path("address").asText());
         }
 
-        steps.begin("Building a Debian root filesystem, 288 MiB of ext4" + (Files.exists(IMAGE.cached()) ? " (cached)" : " (mmdebstrap, cached for the next time)"));
+        steps.begin("Building a Debian root filesystem, 288 MiB of ext4"
+                + (Files.exists(IMAGE.cached()) ? " (cached)" : " (mmdebstrap, cached for the next time)"));
         Path image = api.get("/node").at("/hypervisors/kvm/usable").asBoolean() ? IMAGE.make() : sampleOf(IMAGE.make());
 
-        steps.begin("Importing it into the chunk store: chunked, deduplicated, compressed and distributed over" + " the hosts");
+        steps.begin("Importing it into the chunk store: chunked, deduplicated, compressed and distributed over"
+                + " the hosts");
         JsonNode imported = Jobs.await(
                 api, api.post("/images", Map.of("name", "debian", "path", image.toString())), "import", state -> {});
         steps.say(String.format(
@@ -146,7 +148,12 @@ public final class Demo {
                 GUEST_TIMEOUT_MS,
                 () -> log(host, vm).last().map(h -> h.diskChecked() > 0).orElse(false)));
         printPs(api);
-        steps.say("hypervisor used for these VMs and the figures below: " + String.join(", ", vms(api).values().stream().map(vm -> vm.path("hypervisor").asText()).collect(Collectors.toCollection(TreeSet::new))));
+        steps.say("hypervisor used for these VMs and the figures below: "
+                + String.join(
+                        ", ",
+                        vms(api).values().stream()
+                                .map(vm -> vm.path("hypervisor").asText())
+                                .collect(Collectors.toCollection(TreeSet::new))));
 
         String moved = placed.keySet().iterator().next();
         steps.begin("Following " + moved + " for two seconds, as 'stardust logs -f' does");
@@ -174,7 +181,8 @@ public final class Demo {
 
         Map<String, String> now = placements(api);
         String restarted = to;
-        steps.begin("kill -9 of the node process of " + restarted + ": its guests keep running, and the restarted node reattaches to them");
+        steps.begin("kill -9 of the node process of " + restarted
+                + ": its guests keep running, and the restarted node reattaches to them");
         Member victim = cluster.member(restarted);
         ApiClient other = cluster.client(cluster.member(from));
         LocalCluster.killNode(victim);

@@ -11,9 +11,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "demo",
         mixinStandardHelpOptions = true,
-        description =
-                {"Run a self-checking demo on a local three-node cluster.", "The demo starts Linux VMs and migrates one while it serves requests. It then starts small"
-+ " test guests, migrates one, kills processes and verifies the results."}, footer = {"stardust demo", "stardust demo --keep --moves 5"})
+        description = {
+            "Run a self-checking demo on a local three-node cluster.",
+            "The demo starts Linux VMs and migrates one while it serves requests. It then starts small"
+                    + " test guests, migrates one, kills processes and verifies the results."
+        },
+        footer = {"stardust demo", "stardust demo --keep --moves 5"})
 final class DemoCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;

@@ -84,12 +84,16 @@ final class LinuxPart implements AutoCloseable {
     static Optional<String> impossible() {
         if (!Files.isWritable(Path.of("/dev/net/tun"))) {
             return Optional.of(
-                    "/dev/net/tun is missing or not writable by this user: run 'modprobe tun', or run the demo" + " as root");
+                    "/dev/net/tun is missing or not writable by this user: run 'modprobe tun', or run the demo"
+                            + " as root");
         }
         List<String> command = new ArrayList<>(namespace());
         command.add("true");
         try {
-            Tool.run("util-linux", "to create a network namespace (if this user is not allowed to, run the demo as root)", command);
+            Tool.run(
+                    "util-linux",
+                    "to create a network namespace (if this user is not allowed to, run the demo as root)",
+                    command);
             return Optional.empty();
         } catch (IOException e) {
             return Optional.of(e.getMessage());

@@ -219,7 +219,8 @@ public final class LinuxShow {
         Arrays.sort(gapsMs);
         steps.say(String.format(
                 Locale.ROOT,
-                "%d migrations in %.0f s, %d requests answered; longest gap per migration: median %.0f ms," + " maximum %.0f ms",
+                "%d migrations in %.0f s, %d requests answered; longest gap per migration: median %.0f ms,"
+                        + " maximum %.0f ms",
                 moves,
                 totalS,
                 answered,

@@ -1,12 +1,12 @@
 package dev.stardust.ops.demo;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.local.LocalNode;
 import dev.stardust.ops.local.Polling;
 import dev.stardust.ops.local.Processes;
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
@@ -95,7 +95,11 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Adds node {@code node-N} on loopback without starting it; ports are {@code portBase + 10 * (N - 1)} and on. */
     public Member add(int number, int portBase) {
-        return add("node-" + number, "127.0.0.1", portBase + FreePorts.PORTS_PER_NODE * (number - 1), UnaryOperator.identity());
+        return add(
+                "node-" + number,
+                "127.0.0.1",
+                portBase + FreePorts.PORTS_PER_NODE * (number - 1),
+                UnaryOperator.identity());
     }
 
     /** Adds a node without starting it. */
@@ -109,7 +113,8 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Starts a node's process; its output goes to {@code node.log} in its data folder. */
     public Process start(Member member) throws IOException {
-return new LocalNode(member.name(), member.address(), member.portBase(), member.data()).start(tokenFile, options, member.wrap());
+        return new LocalNode(member.name(), member.address(), member.portBase(), member.data())
+                .start(tokenFile, options, member.wrap());
     }
 
     /** A client of a node's API. */
@@ -168,18 +173,17 @@ return new LocalNode(member.name(), member.address(), member.portBase(), member.
 
     /** Kills only the node process with SIGKILL. Its workers keep running. */
     public static void killNode(Member member) {
-Processes.kill(LocalNode.NODE_MAIN, member.data());
+        Processes.kill(LocalNode.NODE_MAIN, member.data());
     }
 
     /** Simulates a power cut: kills the node process and then its workers with SIGKILL. */
     public static void killHost(Member member) {
-LocalNode.killHost(member.data());
+        LocalNode.killHost(member.data());
     }
-
 
     /** Waits for something to become true. */
     public static void await(String what, int timeoutMs, BooleanSupplier condition) {
-Polling.await(what, timeoutMs, condition);
+        Polling.await(what, timeoutMs, condition);
     }
 
     /**
@@ -187,15 +191,14 @@ Polling.await(what, timeoutMs, condition);
      * races.
      */
     public static int freePortBase(int nodes) {
-return FreePorts.findBase(nodes);
+        return FreePorts.findBase(nodes);
     }
-
 
     /** Kills every node and worker of this cluster. The files are kept. */
     @Override
     public void close() {
-members.forEach(LocalCluster::killHost);
-members.forEach(member -> LocalNode.removeSharedMemory(member.data()));
+        members.forEach(LocalCluster::killHost);
+        members.forEach(member -> LocalNode.removeSharedMemory(member.data()));
     }
 
     /** Deletes a directory tree without a checked exception, for use in clean-up code. */

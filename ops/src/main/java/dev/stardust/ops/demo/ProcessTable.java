@@ -1,7 +1,6 @@
 package dev.stardust.ops.demo;
 
 import dev.stardust.ops.local.Processes;
-import java.util.stream.Collectors;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -10,6 +9,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /**
  * Reads Stardust's processes and threads from {@code /proc}, as evidence that does not depend on the cluster's own
@@ -36,7 +36,9 @@ public final class ProcessTable {
 
     /** Processes whose command line has the main class and an argument that is {@code folder} or lies below it. */
     public static List<Found> of(String mainClass, Path folder) {
-return Processes.find(mainClass, folder).entrySet().stream().map(process -> new Found(process.getKey(), process.getValue())).collect(Collectors.toList());
+        return Processes.find(mainClass, folder).entrySet().stream()
+                .map(process -> new Found(process.getKey(), process.getValue()))
+                .collect(Collectors.toList());
     }
 
     /** Ids of processes whose program's name begins with {@code program} and that work in {@code folder}. */
@@ -87,6 +89,4 @@ return Processes.find(mainClass, folder).entrySet().stream().map(process -> new 
             return 0;
         }
     }
-
-
 }

@@ -147,10 +147,11 @@ public final class Rehearsal {
     }
 
     private static void works(String vm, Member host) {
-        LocalCluster.await(vm + " is running on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
-                .last()
-                .map(beat -> beat.diskChecked() > 0)
-                .orElse(false));
+        LocalCluster.await(
+                vm + " is running on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
+                        .last()
+                        .map(beat -> beat.diskChecked() > 0)
+                        .orElse(false));
     }
 
     private void stardust(String... words) {

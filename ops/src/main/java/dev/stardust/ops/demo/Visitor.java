@@ -44,8 +44,8 @@ final class Visitor implements AutoCloseable {
             String answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1);
             int body = answer.indexOf("\r\n\r\n");
             if (body < 0 || !answer.matches("(?s)HTTP/1\\.[01] 200 .*")) {
-                throw new IOException(
-                        "unexpected response for " + path + ": " + answer.lines().findFirst().orElse("nothing"));
+                throw new IOException("unexpected response for " + path + ": "
+                        + answer.lines().findFirst().orElse("nothing"));
             }
             return answer.substring(body + 4);
         }

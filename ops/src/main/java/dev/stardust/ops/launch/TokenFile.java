@@ -27,7 +27,8 @@ public final class TokenFile {
             create(file);
         }
         if (OwnerOnly.isExposed(file)) {
-            throw new ClusterException(ErrorCode.REFUSED, "the API token is readable by other users: run chmod 600 " + file);
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "the API token is readable by other users: run chmod 600 " + file);
         }
         String token = Files.readString(file).strip();
         if (token.isEmpty()) {

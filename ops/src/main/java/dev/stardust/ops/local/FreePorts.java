@@ -23,7 +23,7 @@ public final class FreePorts {
     private static final int PORT_BASE_STEP = 100;
     private static final int PORT_BASES = 140;
 
-private FreePorts() {}
+    private FreePorts() {}
 
     /**
      * Returns a port base at which all ports of {@code nodes} nodes are free now. The search starts at random to avoid

@@ -21,11 +21,11 @@ import java.util.function.UnaryOperator;
  * @param data its data directory, as a real path
  */
 public record LocalNode(String name, String address, int portBase, Path data) {
-/** The main class of a node process. */
-public static final String NODE_MAIN = "dev.stardust.ops.node.NodeMain";
+    /** The main class of a node process. */
+    public static final String NODE_MAIN = "dev.stardust.ops.node.NodeMain";
 
-/** The main class of a worker process. */
-public static final String WORKER_MAIN = "dev.stardust.ops.node.WorkerMain";
+    /** The main class of a worker process. */
+    public static final String WORKER_MAIN = "dev.stardust.ops.node.WorkerMain";
 
     /** Starts the node's process. Its output goes to {@code node.log} in the data directory. */
     public Process start(Path tokenFile, List<String> options, UnaryOperator<List<String>> wrap) throws IOException {
@@ -50,28 +50,28 @@ public static final String WORKER_MAIN = "dev.stardust.ops.node.WorkerMain";
         command.add(0, "setsid");
         node.command(command);
         node.redirectErrorStream(true);
-        node.redirectOutput(ProcessBuilder.Redirect.appendTo(
-                data.resolve("node.log").toFile()));
+        node.redirectOutput(
+                ProcessBuilder.Redirect.appendTo(data.resolve("node.log").toFile()));
         return node.start();
     }
 
-/** Whether the node's process exists. */
-public boolean isRunning() {
-return !Processes.find(NODE_MAIN, data).isEmpty();
-}
+    /** Whether the node's process exists. */
+    public boolean isRunning() {
+        return !Processes.find(NODE_MAIN, data).isEmpty();
+    }
 
-/** Kills the node with this data directory, and then its workers. */
-public static void killHost(Path data) {
-Processes.kill(NODE_MAIN, data);
-Processes.kill(WORKER_MAIN, data);
-}
+    /** Kills the node with this data directory, and then its workers. */
+    public static void killHost(Path data) {
+        Processes.kill(NODE_MAIN, data);
+        Processes.kill(WORKER_MAIN, data);
+    }
 
-/** Removes the shared memory that a killed node has left behind. */
-public static void removeSharedMemory(Path data) {
-try {
-SharedFolder.removeLeft(data);
-} catch (IOException e) {
-throw new UncheckedIOException(e);
-}
-}
+    /** Removes the shared memory that a killed node has left behind. */
+    public static void removeSharedMemory(Path data) {
+        try {
+            SharedFolder.removeLeft(data);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 }

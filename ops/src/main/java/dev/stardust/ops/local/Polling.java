@@ -8,7 +8,7 @@ import java.util.function.BooleanSupplier;
  * <p>Internal: not part of the supported API.
  */
 public final class Polling {
-private Polling() {}
+    private Polling() {}
 
     /** Returns once the condition holds. An exception from the condition counts as false. */
     public static void await(String what, int timeoutMs, BooleanSupplier condition) {
@@ -31,7 +31,8 @@ private Polling() {}
             }
         } while (System.nanoTime() < end);
         throw new IllegalStateException(
-                "timed out after " + timeoutMs / 1000 + " s waiting until: " + what + (last == null ? "" : " (" + last.getMessage() + ")"),
+                "timed out after " + timeoutMs / 1000 + " s waiting until: " + what
+                        + (last == null ? "" : " (" + last.getMessage() + ")"),
                 last);
     }
 }

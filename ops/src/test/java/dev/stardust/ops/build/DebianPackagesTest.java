@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What apt says. */
+/** Tests the parsing of apt's output. */
 class DebianPackagesTest {
     @Test
     void theCandidateOfAptIsFound() {

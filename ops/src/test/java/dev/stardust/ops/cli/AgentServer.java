@@ -28,7 +28,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** The API's commands in guests, with the real agent as a process of this host behind it, and no node or VM between them. */
+/** A mock node that serves the exec API with the real guest agent, which runs as a local process instead of in a VM. */
 final class AgentServer implements AutoCloseable {
     private static final byte[] NOTHING = {};
     private static final String TOKEN = "secret";
@@ -40,7 +40,7 @@ final class AgentServer implements AutoCloseable {
     private final String address;
     private final Path token;
 
-    /** A command with what it wrote. */
+    /** A running command and its queued output. */
     private static final class Session implements OutputListener {
         private final BlockingQueue<Output> written = new LinkedBlockingQueue<>();
         private Execution execution;
@@ -126,7 +126,7 @@ final class AgentServer implements AutoCloseable {
         return CompletableFuture.completedFuture(new Output(NOTHING, false, taken, true, false, 0, ""));
     }
 
-    /** Runs a command of the command line that asks this. */
+    /** Runs a CLI command against this server. */
     CliRun run(String... words) {
         String[] all = java.util.Arrays.copyOf(words, words.length + 4);
         all[words.length] = "--node";

@@ -87,7 +87,7 @@ class CliContextTest {
     }
 
     @Test
-    void theBuildCacheIsWhereTheEnvironmentPutsIt() throws Exception {
+    void buildCacheFollowsXdgCacheHome() throws Exception {
         assertEquals(dir.resolve("cache/stardust"), inContext(BuildCache::folder));
     }
 }

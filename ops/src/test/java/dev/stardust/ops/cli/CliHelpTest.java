@@ -34,7 +34,12 @@ class CliHelpTest {
             Files.writeString(file, generated);
         }
         assertTrue(Files.readString(file).equals(generated), file + " is outdated. Run: " + CliReference.REGENERATE);
-        assertEquals(List.of(), generated.lines().filter(line -> line.length() > 120 && !line.startsWith("|")).toList());
+        assertEquals(
+                List.of(),
+                generated
+                        .lines()
+                        .filter(line -> line.length() > 120 && !line.startsWith("|"))
+                        .toList());
     }
 
     @Test
@@ -47,8 +52,14 @@ class CliHelpTest {
                 assertTrue(help.contains("\n  " + example + "\n"), help);
                 String[] args = example.substring("stardust ".length()).split(" ");
                 CommandLine parser = Main.commandLine(args);
-                List<CommandLine> parsed = parser.parseArgs(CommandWords.separated(parser, args)).asCommandLineList();
-                assertTrue(parsed.stream().anyMatch(each -> each.getCommandSpec().userObject().getClass() == command.userObject().getClass()), example);
+                List<CommandLine> parsed =
+                        parser.parseArgs(CommandWords.separated(parser, args)).asCommandLineList();
+                assertTrue(
+                        parsed.stream()
+                                .anyMatch(each ->
+                                        each.getCommandSpec().userObject().getClass()
+                                                == command.userObject().getClass()),
+                        example);
                 assertTrue(parsed.get(parsed.size() - 1).getSubcommands().isEmpty(), example + " lacks a subcommand");
             }
         }
@@ -75,9 +86,15 @@ class CliHelpTest {
     void overviewListsEveryCommandOnOneShortLine() {
         List<String> lines = CliRun.good("--help").lines().toList();
         assertTrue(lines.size() <= MAX_OVERVIEW_LINES, lines.size() + " lines");
-        assertEquals(List.of(), lines.stream().filter(line -> line.length() > 100).toList());
+        assertEquals(
+                List.of(), lines.stream().filter(line -> line.length() > 100).toList());
         for (String name : Main.commandLine().getSubcommands().keySet()) {
-            assertEquals(1, lines.stream().filter(line -> line.startsWith("  " + name + " ")).count(), name);
+            assertEquals(
+                    1,
+                    lines.stream()
+                            .filter(line -> line.startsWith("  " + name + " "))
+                            .count(),
+                    name);
         }
     }
 
@@ -87,8 +104,15 @@ class CliHelpTest {
         assertTrue(help.matches("(?s).*\nNetwork options:\n.*--publish.*\nBoot options:\n.*"), help);
         assertEquals(
                 List.of("--format", "--help", "--node", "--quiet", "--token-file", "--version", "-o"),
-                HelpLayout.optionGroups(Main.commandLine("run").getSubcommands().get("run").getCommandSpec())
-                        .get("Other options").stream().map(option -> option.longestName()).sorted().toList());
+                HelpLayout.optionGroups(Main.commandLine("run")
+                                .getSubcommands()
+                                .get("run")
+                                .getCommandSpec())
+                        .get("Other options")
+                        .stream()
+                        .map(option -> option.longestName())
+                        .sorted()
+                        .toList());
     }
 
     @Test
@@ -112,7 +136,9 @@ class CliHelpTest {
 
     @Test
     void unknownCommandWithoutAnEquivalentPointsToTheHelp() {
-        assertEquals("stardust: there is no command 'cluster delete': see stardust cluster --help\n", usageError("cluster delete"));
+        assertEquals(
+                "stardust: there is no command 'cluster delete': see stardust cluster --help\n",
+                usageError("cluster delete"));
         assertEquals("stardust: there is no command 'frob': see stardust --help\n", usageError("frob"));
         assertFalse(usageError("image --frob").contains("no command"));
     }

@@ -9,12 +9,12 @@ import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.OptionSpec;
 
 /** Generates docs/reference/cli.md from the commands' help. */
 final class CliReference {
     private static final int WIDTH = 120;
-    private static final String INTRODUCTION = """
+    private static final String INTRODUCTION =
+            """
             # Command line reference
 
             This page is generated from the commands' help; `stardust help COMMAND` prints the same text. After changing a help
@@ -55,7 +55,8 @@ final class CliReference {
     }
 
     private static Stream<CommandSpec> below(CommandLine group) {
-        return group.getSubcommands().values().stream().distinct()
+        return group.getSubcommands().values().stream()
+                .distinct()
                 .flatMap(command -> Stream.concat(Stream.of(command.getCommandSpec()), below(command)));
     }
 
@@ -64,12 +65,17 @@ final class CliReference {
     }
 
     private String build() {
-        ShortForms.names().forEach(name -> page.append("| `stardust " + name + "` | `stardust " + String.join(" ", ShortForms.spelledOut(name)) + "` |\n"));
+        ShortForms.names()
+                .forEach(name -> page.append("| `stardust " + name + "` | `stardust "
+                        + String.join(" ", ShortForms.spelledOut(name)) + "` |\n"));
         paragraph("## Common options");
-        paragraph("Every command accepts `-h` (`--help`) and `-V` (`--version`). Each command lists which of these it accepts:");
+        paragraph(
+                "Every command accepts `-h` (`--help`) and `-V` (`--version`). Each command lists which of these it accepts:");
         page.append('\n');
         for (Object mixin : List.of(new NodeOptions(), new OutputOptions(), new StoreOption())) {
-            CommandSpec.forAnnotatedObject(mixin).options().forEach(option -> common.put(item(option), option.longestName()));
+            CommandSpec.forAnnotatedObject(mixin)
+                    .options()
+                    .forEach(option -> common.put(item(option), option.longestName()));
         }
         common.keySet().forEach(item -> wrap(item, "  "));
         paragraph("## Commands");
@@ -80,8 +86,11 @@ final class CliReference {
 
     private void list(CommandSpec group) {
         page.append("\n| command | purpose |\n|---|---|\n");
-        group.subcommands().values().stream().distinct().map(CommandLine::getCommandSpec)
-                .forEach(command -> page.append("| [`" + command.name() + "`](#" + command.qualifiedName("-") + ") | " + prose(command.usageMessage().description()[0]) + " |\n"));
+        group.subcommands().values().stream()
+                .distinct()
+                .map(CommandLine::getCommandSpec)
+                .forEach(command -> page.append("| [`" + command.name() + "`](#" + command.qualifiedName("-") + ") | "
+                        + prose(command.usageMessage().description()[0]) + " |\n"));
     }
 
     private void describe(CommandSpec command) {
@@ -99,16 +108,26 @@ final class CliReference {
     private void describeArguments(CommandSpec command) {
         List<String> shared = new ArrayList<>();
         items("Arguments", command.positionalParameters(), shared);
-        HelpLayout.optionGroups(command).forEach((heading, options) -> items(heading, options.stream().filter(option -> !option.usageHelp() && !option.versionHelp()).toList(), shared));
+        HelpLayout.optionGroups(command)
+                .forEach((heading, options) -> items(
+                        heading,
+                        options.stream()
+                                .filter(option -> !option.usageHelp() && !option.versionHelp())
+                                .toList(),
+                        shared));
         if (!shared.isEmpty()) {
             paragraph(shared.stream().collect(Collectors.joining("`, `", "Common options: `", "`.")));
         }
     }
 
     private void items(String heading, List<? extends ArgSpec> arguments, List<String> shared) {
-        List<String> all = arguments.stream().filter(argument -> !argument.hidden()).map(CliReference::item).toList();
+        List<String> all = arguments.stream()
+                .filter(argument -> !argument.hidden())
+                .map(CliReference::item)
+                .toList();
         all.stream().filter(common::containsKey).map(common::get).forEach(shared::add);
-        List<String> own = all.stream().filter(item -> !common.containsKey(item)).toList();
+        List<String> own =
+                all.stream().filter(item -> !common.containsKey(item)).toList();
         if (!own.isEmpty()) {
             paragraph(heading + ":");
             page.append('\n');
@@ -117,15 +136,13 @@ final class CliReference {
     }
 
     private static String item(ArgSpec argument) {
-        String label = argument instanceof OptionSpec option
-                ? String.join(", ", option.names()) + (option.arity().max() > 0 ? " " + option.paramLabel() : "")
-                : argument.paramLabel();
-        return "- `" + label + "`: " + prose(argument.description());
+        return "- `" + HelpLayout.label(argument) + "`: " + prose(argument.description());
     }
 
     /** Turns quoted commands into code spans, and marks options and variables as code. */
     private static String prose(String... lines) {
-        return String.join(" ", lines).replaceAll("(?<!\\w)'([^']+)'(?!\\w)|(?<=^|[ (])(--[a-z][a-z-]*|\\$[A-Z_]+|source <.*)", "`$1$2`");
+        return String.join(" ", lines)
+                .replaceAll("(?<!\\w)'([^']+)'(?!\\w)|(?<=^|[ (])(--[a-z][a-z-]*|\\$[A-Z_]+|source <.*)", "`$1$2`");
     }
 
     private void paragraph(String text) {
@@ -134,16 +151,6 @@ final class CliReference {
     }
 
     private void wrap(String text, String indent) {
-        StringBuilder line = new StringBuilder();
-        // A lone dash stays with the word before it: at the start of a line it would begin a list.
-        for (String word : text.split(" (?!- )")) {
-            if (line.length() + 1 + word.length() > WIDTH) {
-                page.append(line).append('\n');
-                line = new StringBuilder(indent + word);
-            } else {
-                line.append(line.isEmpty() ? "" : " ").append(word);
-            }
-        }
-        page.append(line).append('\n');
+        page.append(HelpLayout.wrap("", text, indent.length(), WIDTH));
     }
 }

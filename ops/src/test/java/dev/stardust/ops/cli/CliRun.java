@@ -6,7 +6,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import picocli.CommandLine;
 
-/** What a command that ran in this process printed, and its exit code. */
+/** The exit code and output of a command that ran in this process. */
 record CliRun(int code, String out, String err) {
     static CliRun of(String... args) {
         StringWriter out = new StringWriter();
@@ -16,7 +16,7 @@ record CliRun(int code, String out, String err) {
         return new CliRun(code, out.toString(), err.toString());
     }
 
-    /** What a command printed that must end well. */
+    /** Runs a command, asserts that it succeeds and returns its output. */
     static String good(String... args) {
         CliRun run = of(args);
         assertEquals(0, run.code, run.err);

@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The command in a process of its own at a pseudo-terminal (script(1)), against a node that echoes what is typed. */
+/**
+ * Runs {@code stardust console} as a child process on a pseudo-terminal (script(1)), against a mock node that echoes
+ * input.
+ */
 @Timeout(120)
 class ConsoleCommandTest {
     private static final byte LEAVE = 0x1d;
@@ -94,7 +97,7 @@ class ConsoleCommandTest {
         return new String[] {"bash", "-c", java + "; echo code $?; stty -a"};
     }
 
-    /** Runs the command at a terminal; what the terminal shows goes to a file. */
+    /** Starts the command on a terminal whose output goes to a file. */
     private Process atATerminal() throws IOException {
         return atATerminal(command()[2]);
     }
@@ -131,30 +134,30 @@ class ConsoleCommandTest {
     }
 
     @Test
-    void everyKeyIsTheGuestsUntilControlBracket() throws Exception {
+    void forwardsEveryKeyUntilControlBracket() throws Exception {
         mostTaken = 3;
         Process terminal = atATerminal();
-        awaitShown("Ctrl-] leaves");
+        awaitShown("press Ctrl-] to disconnect");
         press(terminal, "hello\r".getBytes(StandardCharsets.US_ASCII));
         press(terminal, CONTROL_C, (byte) 4, (byte) 0x1a, (byte) 0x7f);
         awaitShown("hello\r" + (char) CONTROL_C);
         press(terminal, LEAVE);
-        awaitShown("[left the console of web]");
+        awaitShown("[disconnected from the console of web]");
         assertEnds(terminal);
         assertEquals("hello\r\3\4\32\177", new String(typed(), StandardCharsets.US_ASCII));
     }
 
     @Test
-    void consoleThatEndsGivesTheTerminalBack() throws Exception {
+    void restoresTheTerminalWhenTheConsoleCloses() throws Exception {
         Process terminal = atATerminal();
-        awaitShown("Ctrl-] leaves");
+        awaitShown("press Ctrl-] to disconnect");
         guestIsGone = true;
-        awaitShown("[the console ended]");
+        awaitShown("[the console was closed]");
         assertEnds(terminal);
     }
 
     @Test
-    void theConsoleIsAsLargeAsTheTerminal() throws Exception {
+    void consoleFollowsTheTerminalSize() throws Exception {
         String resize = "stty cols 101 rows 31; tty=$(tty); " + "(while ! [ -e '" + dir.resolve("resize")
                 + "' ]; do sleep 0.1; done; stty -F $tty cols 120 rows 40) & ";
         Process terminal = atATerminal(resize + command()[2]);
@@ -167,13 +170,13 @@ class ConsoleCommandTest {
     }
 
     @Test
-    void withoutATerminalItIsRefused() throws Exception {
+    void failsWithoutATerminal() throws Exception {
         Process process = new ProcessBuilder(List.of(command()))
                 .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")))
                 .redirectErrorStream(true)
                 .start();
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertTrue(said.contains("stardust: a console needs a terminal"), said);
+        assertTrue(said.contains("stardust: the console needs a terminal"), said);
         assertTrue(said.contains("code " + CliException.USAGE), said);
     }
 

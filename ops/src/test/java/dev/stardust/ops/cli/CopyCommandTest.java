@@ -18,34 +18,37 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What docker's manual says of {@code docker cp}, and what {@code cp -a} does, one line each, into a guest, out of it and between two. */
+/**
+ * Checks the rules of {@code docker cp} and {@code cp -a} for copies into a guest, out of a guest and between guests.
+ */
 @Timeout(60)
 class CopyCommandTest {
     /**
-     * What there is (by sh, in a folder with the folders from and to); flags, source and target; what is in "to" afterwards, or a part of
-     * the error behind an exclamation mark, with "to" as it was.
+     * One rule per line: a shell script that prepares the directories "from" and "to"; the arguments of cp; the
+     * expected contents of "to". An expectation that starts with "!" is part of an error message, and "to" must then be
+     * unchanged.
      */
     private static final String RULES =
             """
             printf 1 >from/f                                    | from/f to/new          | new=1
-            printf 1 >from/f                                    | from/f to/new/         | !there is no folder
-            printf 1 >from/f                                    | from/f to/no/new       | !make it first
+            printf 1 >from/f                                    | from/f to/new/         | !omit the trailing
+            printf 1 >from/f                                    | from/f to/no/new       | !the parent directory of
             printf 1 >from/f; printf old >to/f2                 | from/f to/f2           | f2=1
-            printf 1 >from/f; printf old >to/f2                 | from/f to/f2/          | !is no folder
+            printf 1 >from/f; printf old >to/f2                 | from/f to/f2/          | !is not a directory
             printf 1 >from/f; mkdir to/d                        | from/f to/d            | d/ d/f=1
             printf 1 >from/f; mkdir to/d                        | from/f to/d/           | d/ d/f=1
             printf 1 >from/f; mkdir to/d                        | from/f to/d/.          | d/ d/f=1
             printf 1 >from/f; mkdir -p to/d/f                   | from/f to/d            | !s a directory
             mkdir -p from/d/s; printf 1 >from/d/s/f             | from/d to/new          | new/ new/s/ new/s/f=1
             mkdir -p from/d/s; printf 1 >from/d/s/f             | from/d to/new/         | new/ new/s/ new/s/f=1
-            mkdir -p from/d/s; printf 1 >from/d/s/f             | from/d to/no/new       | !make it first
+            mkdir -p from/d/s; printf 1 >from/d/s/f             | from/d to/no/new       | !the parent directory of
             mkdir -p from/d/s; printf 1 >from/d/s/f             | from/d/. to/new        | new/ new/s/ new/s/f=1
             mkdir from/d; printf 1 >from/d/f; mkdir to/e        | from/d to/e            | e/ e/d/ e/d/f=1
             mkdir from/d; printf 1 >from/d/f; mkdir to/e        | from/d/ to/e           | e/ e/d/ e/d/f=1
             mkdir from/d; printf 1 >from/d/f; mkdir to/e        | from/d/. to/e          | e/ e/f=1
             mkdir from/d; printf 1 >from/d/f; mkdir to/e        | -r from/d to/e         | e/ e/f=1
             mkdir from/d; printf 1 >from/d/f                    | -r from/d to/no/new    | no/ no/new/ no/new/f=1
-            mkdir from/d; printf 1 >to/f                        | from/d to/f            | !cannot take the place of a file
+            mkdir from/d; printf 1 >to/f                        | from/d to/f            | !cannot overwrite a file with a directory
             mkdir from/d; mkdir to/e; printf 1 >to/e/d          | from/d to/e            | !ot a directory
             mkdir -p from/d to/e/d; printf 1 >to/e/d/old        | from/d to/e            | e/ e/d/ e/d/old=1
             mkdir from/d                                        | from/d to/new          | new/
@@ -119,7 +122,7 @@ class CopyCommandTest {
         } else {
             assertEquals(0, run.code(), run.err());
             assertEquals(rule.expected(), tree(to));
-            assertEquals(rule.prepared().contains("mkfifo"), run.err().contains("is left out"), run.err());
+            assertEquals(rule.prepared().contains("mkfifo"), run.err().contains("skipping "), run.err());
         }
     }
 
@@ -146,7 +149,7 @@ class CopyCommandTest {
         return said;
     }
 
-    /** All there is, in order: folders with a slash, links with where they lead, files with what is in them. */
+    /** Lists a tree in sorted order: directories with a slash, links with their target, files with their content. */
     private static String tree(Path to) throws Exception {
         return sh(
                         to,
@@ -160,7 +163,7 @@ class CopyCommandTest {
     }
 
     @Test
-    void permissionsTimesHolesAndHardLinksAreKeptAndNothingOfAGuestRunsAsSomebodyElse() throws Exception {
+    void preservesMetadataButDropsSetuidBitsFromAGuest() throws Exception {
         Path here = Files.createDirectory(folder.resolve("kept"));
         sh(
                 here,
@@ -178,7 +181,7 @@ class CopyCommandTest {
     }
 
     @Test
-    void ownersAreKeptWhenThatIsWanted() throws Exception {
+    void archiveOptionPreservesOwners() throws Exception {
         Path here = Files.createDirectory(folder.resolve("owners"));
         boolean root = sh(here, "printf x >f; id -u").strip().equals("0");
         String other = root ? "12345:54321" : sh(here, "echo $(id -u):$(id -g)").strip();
@@ -190,7 +193,7 @@ class CopyCommandTest {
     }
 
     @Test
-    void betweenThisHostAndItselfIsForOthers() {
+    void rejectsACopyBetweenTwoLocalPaths() {
         CliRun run = agent.run("cp", "a", "b");
         assertEquals(CliException.USAGE, run.code());
         assertTrue(run.err().contains("VM:/path"), run.err());

@@ -25,7 +25,7 @@ class DrainCommandTest {
     }
 
     @Test
-    void aVmThatMovedBetweenTwoLooksIsToldAndNoOther() {
+    void reportsOnlyVmsThatMovedBetweenTwoPolls() {
         Leaving waiting = new Leaving("waiting", "queued", "b", "");
         Drain before = new Drain(
                 "a",

@@ -35,7 +35,7 @@ final class FilesCommandTest {
         Files.createSymbolicLink(dir.resolve("tree/link"), Path.of("sub/small"));
         assertTrue(CliRun.good(
                         "files", "import", "--store", store, dir.resolve("tree").toString())
-                .startsWith("tree: 5 names, "));
+                .startsWith("tree: 5 entries, "));
     }
 
     /** What a command wrote to standard output, byte by byte. */
@@ -84,7 +84,7 @@ final class FilesCommandTest {
         CliRun.good("image", "gc", "--store", store);
         assertArrayEquals(large, output("files", "cat", "--store", store, "tree", "sub/large"));
         CliRun.good("image", "rm", "--store", store, "tree");
-        assertTrue(CliRun.good("image", "gc", "--store", store).startsWith("0 B needed"));
+        assertTrue(CliRun.good("image", "gc", "--store", store).startsWith("0 B in use"));
     }
 
     @Test
@@ -97,11 +97,11 @@ final class FilesCommandTest {
                 CliRun.of("files", "export", "--store", store, "tree", tar.toString())
                         .code());
         String again = CliRun.good("files", "import", "--store", store, tar.toString());
-        assertTrue(again.startsWith("out: 5 names, ") && again.contains(" 0 new, "), again);
+        assertTrue(again.startsWith("out: 5 entries, ") && again.contains(" 0 new, "), again);
     }
 
     @Test
-    void whatCannotBeIsRefused() {
+    void invalidRequestsFailWithTheirExitCodes() {
         String no = dir.resolve("no").toString();
         assertEquals(
                 CliException.NOT_FOUND,

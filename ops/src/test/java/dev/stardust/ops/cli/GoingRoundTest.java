@@ -17,14 +17,14 @@ final class GoingRoundTest {
     }
 
     @Test
-    void aLongRoundIsToldByTenthsAndOneThatIsAboutToEndIsNot() {
+    void reportsLongRoundsEveryTenPercent() {
         StringWriter err = new StringWriter();
         Arrays.asList(null, at(1, 0, 1), at(1, 10, 1), at(1, 100, 10), at(1, 250, 20), at(1, 999, 80), at(2, 250, 1))
                 .forEach(new GoingRound(new PrintWriter(err)));
         assertEquals(
                 List.of(
-                        "round 1 is at 1 %, about 1m39s more",
-                        "round 1 is at 25 %, about 1m0s more", "round 2 is at 25 %, about 3s more"),
+                        "round 1 is at 1 %, about 1m39s left",
+                        "round 1 is at 25 %, about 1m0s left", "round 2 is at 25 %, about 3s left"),
                 err.toString().lines().toList());
     }
 }

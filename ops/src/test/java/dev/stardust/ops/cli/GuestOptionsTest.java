@@ -35,13 +35,13 @@ class GuestOptionsTest {
         "run --kernel k --name x, run --kernel k --name x",
         "ps a b c, ps a b c"
     })
-    void whatFollowsTheFirstTwoWordsIsTheCommands(String given, String wanted) {
+    void separatesTheGuestCommandFromOptions(String given, String wanted) {
         String[] args = given.split(" ");
         assertArrayEquals(wanted.split(" "), CommandWords.separated(Main.commandLine(args), args));
     }
 
     @Test
-    void variablesComeFromFilesOptionsAndHere() throws Exception {
+    void variablesComeFromFilesOptionsAndTheEnvironment() throws Exception {
         Path file = Files.writeString(
                 dir.resolve("env"), "\uFEFF# no\r\n\r\n  A=file\r\nB=x=y\r\n # no\r\nHOME\r\nNONE\r\n");
         assertEquals(
@@ -54,7 +54,7 @@ class GuestOptionsTest {
     }
 
     @Test
-    void anImageHasANetworkUnlessNoneIsWantedAndPortsLeadToIt() {
+    void imagesDefaultToNatAndPublishPortsThere() {
         assertEquals(List.of(Map.of("type", "nat")), ImageOptions.networks(List.of(), List.of(), true));
         assertEquals(List.of(), ImageOptions.networks(List.of(), List.of(), false));
         assertEquals(List.of(), ImageOptions.networks(List.of("none"), List.of(), true));
@@ -70,7 +70,7 @@ class GuestOptionsTest {
     }
 
     @Test
-    void aVmThatIsNotNamedHasAName() {
+    void generatesAValidVmName() {
         assertTrue(ImageOptions.nameFor("alpine").matches("alpine-[a-z0-9]{6}"));
         assertTrue(ImageOptions.nameFor("a".repeat(40)).matches("[a-z0-9-]{1,40}"));
     }
@@ -91,13 +91,13 @@ class GuestOptionsTest {
     }
 
     @Test
-    void whatDoesNotGoTogetherIsRefused() {
+    void rejectsConflictingOptions() {
         CliRun volume = CliRun.of("run", "-v", "/srv", "alpine", "-d");
         assertEquals(InGuest.OWN_FAILURE, volume.code());
-        assertTrue(volume.err().contains("it is NAME:/path or ./folder:/path"), volume.err());
+        assertTrue(volume.err().contains("expected NAME:/path or ./directory:/path"), volume.err());
         CliRun kernel = CliRun.of("run", "alpine", "--kernel", "vmlinuz");
         assertEquals(InGuest.OWN_FAILURE, kernel.code());
-        assertTrue(kernel.err().contains("an IMAGE starts by itself"), kernel.err());
+        assertTrue(kernel.err().contains("an IMAGE defines how it boots"), kernel.err());
         CliRun old = CliRun.of("run", "--name", "x", "--rm");
         assertEquals(CliException.USAGE, old.code());
         assertEquals(CliException.USAGE, CliRun.of("run", "x.iso", "sh").code());
@@ -108,6 +108,6 @@ class GuestOptionsTest {
     void cpusAreWhole() {
         assertEquals(2, new WholeCpus().convert("2.0"));
         CliRun half = CliRun.of("run", "--cpus", "0.5", "alpine");
-        assertTrue(half.err().contains("a VM has whole CPUs"), half.err());
+        assertTrue(half.err().contains("a VM needs a whole number of CPUs"), half.err());
     }
 }

@@ -79,7 +79,7 @@ final class ImageInspectCommandTest {
     }
 
     @Test
-    void kernelIsToldByItsHeader() throws Exception {
+    void recognizesAKernelByItsHeader() throws Exception {
         ByteBuffer kernel = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
         kernel.putInt(64, 0x1badb002).putInt(68, 1 << 16).putInt(72, -(0x1badb002 + (1 << 16)));
         kernel.putInt(76, 0x200040).putInt(80, 0x200000).putInt(92, 0x200000);
@@ -99,7 +99,7 @@ final class ImageInspectCommandTest {
     }
 
     @Test
-    void foreignAndMissingFilesAreRefusedInWords() throws Exception {
+    void rejectsUnknownAndMissingFiles() throws Exception {
         ImageInspectCommand command = new ImageInspectCommand();
         new CommandLine(command)
                 .parseArgs(Files.writeString(dir.resolve("text"), "text").toString());

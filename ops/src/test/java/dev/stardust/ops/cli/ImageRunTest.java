@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code run IMAGE} in a process of its own, against a node that does as the test says. */
+/** Runs {@code run IMAGE} as a child process against a scripted mock node. */
 @Timeout(60)
 class ImageRunTest {
     private static final Map<String, Object> NOTHING = Map.of("data", "", "started", false, "ended", false);
@@ -37,7 +37,7 @@ class ImageRunTest {
     // Guarded by this.
     private final List<String> asked = new ArrayList<>();
     private final List<Map<String, Object>> output = new ArrayList<>();
-    /** Asked first; a node of before images were pulled does not know it. */
+    /** The first request. A node that is too old to pull images responds with 404. */
     private static final String SEEK = "GET /v1/registries/seek?remote=false&name=alpine";
 
     private JsonNode vm;
@@ -73,6 +73,7 @@ class ImageRunTest {
                     yield Map.of("job", "j");
                 }
                 case SEEK -> null;
+                case "GET /v1/registries/seek?remote=false&name=ubuntu" -> Map.of("reference", "docker.io/library/ubuntu:latest", "name", "ubuntu", "sources", List.of(), "told", false, "hint", "");
                 case "GET /v1/jobs/j" -> Map.of("state", job, "code", "REFUSED", "message", "no host has room");
                 case "POST /v1/vms/x/sessions" -> notPlaced-- > 0 ? null : NOTHING;
                 case "POST /v1/vms/x/sessions/ID/input" -> Map.of("taken", 1_000_000, "ended", false);
@@ -118,7 +119,7 @@ class ImageRunTest {
     }
 
     private Process run(String... arguments) throws IOException {
-        // Who runs tests in the background may have interrupts ignored, which processes inherit.
+        // A test run in the background may ignore SIGINT, and child processes inherit that.
         List<String> command = new ArrayList<>(List.of(
                 "env",
                 "--default-signal=INT",
@@ -162,7 +163,7 @@ class ImageRunTest {
     }
 
     @Test
-    void theCommandsOutputAndCodeAreThisOnesAndItIsLookedOnAtBeforeTheVmIsThere() throws Exception {
+    void attachesBeforeBootAndReturnsOutputAndExitCode() throws Exception {
         output.addAll(List.of(NOTHING, part("out\n", false), part("bad\n", true), end(7, "")));
         synchronized (this) {
             job = "done";
@@ -194,7 +195,7 @@ class ImageRunTest {
     }
 
     @Test
-    void anInterruptBeforeThatEndsThisAndRemovesTheVm() throws Exception {
+    void aSignalBeforeTheCommandStartsRemovesTheVm() throws Exception {
         synchronized (this) {
             notPlaced = Integer.MAX_VALUE;
         }
@@ -219,7 +220,7 @@ class ImageRunTest {
     }
 
     @Test
-    void whatFailsOfOursHasOurCodeAndTheOthersTheShells() throws Exception {
+    void ownFailuresExitWith125AndMissingCommandsWith127() throws Exception {
         synchronized (this) {
             notPlaced = Integer.MAX_VALUE;
             job = "failed";
@@ -234,14 +235,20 @@ class ImageRunTest {
     }
 
     @Test
-    void aVmThatIsThereIsNeitherLookedOnAtNorRemoved() throws Exception {
+    void anExistingVmIsNeitherAttachedToNorRemoved() throws Exception {
         synchronized (this) {
             there = true;
         }
         Process process = run("--rm", "alpine");
         assertTrue(process.waitFor(30, TimeUnit.SECONDS));
         assertEquals(125, process.exitValue());
-        assertTrue(Files.readString(dir.resolve("err")).contains("there is a VM x already"));
+        assertTrue(Files.readString(dir.resolve("err")).contains("VM x already exists"));
         assertEquals(List.of(SEEK, "GET /v1/vms/x"), asked);
+    }
+
+    @Test
+    void aMissingImageComesWithTheCommandThatPullsIt() throws Exception {
+        assertEnds(125, "", "stardust: there is no image ubuntu in the cluster (see 'stardust image ls'). Pull it with"
+                + " 'stardust pull docker.io/library/ubuntu:latest'\n", run("ubuntu"));
     }
 }

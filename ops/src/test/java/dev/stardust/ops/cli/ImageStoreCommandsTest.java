@@ -39,7 +39,7 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void anImageGoesInIsListedAndComesOut() throws IOException {
+    void importsListsAndExportsAnImage() throws IOException {
         String text = CliRun.good("image", "import", "--store", store, file.toString());
         assertTrue(text.startsWith("disk: 3.0 MiB in "), text);
         assertTrue(CliRun.good("image", "ls", "--store", store).contains("disk "));
@@ -56,7 +56,7 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void theLevelOfCompressionIsTheUsers() throws IOException {
+    void honorsTheCompressionLevel() throws IOException {
         StringBuilder text = new StringBuilder();
         Random random = new Random(4);
         while (text.length() < 1 << 20) {
@@ -81,7 +81,7 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void stdinIsAnImageToo() throws IOException {
+    void importsFromStandardInput() throws IOException {
         InputStream stdin = System.in;
         try {
             System.setIn(new ByteArrayInputStream(image));
@@ -119,7 +119,7 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void whatNoImageNeedsIsCollected() throws IOException {
+    void gcFreesUnusedChunks() throws IOException {
         CliRun.good("image", "import", "--store", store, "--name", "a", file.toString());
         CliRun.good("image", "import", "--store", store, "--name", "b", file.toString());
         CliRun.good("image", "rm", "--store", store, "a");
@@ -136,7 +136,7 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void statsTellWhatIsShared() {
+    void statsShowSharedData() {
         CliRun.good("image", "import", "--store", store, "--name", "a", file.toString());
         CliRun.good("image", "import", "--store", store, "--name", "b", file.toString());
         String text = CliRun.good("image", "stats", "--store", store);
@@ -145,7 +145,7 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void aScrubFindsWhatRottedAndMendsItFromAnotherStore() throws IOException {
+    void scrubFindsDamageAndRepairsItFromAnotherStore() throws IOException {
         String other = dir.resolve("other").toString();
         CliRun.good("image", "import", "--store", store, file.toString());
         CliRun.good("image", "import", "--store", other, file.toString());
@@ -155,9 +155,9 @@ final class ImageStoreCommandsTest {
         Files.write(segment, bytes);
         CliRun found = CliRun.of("image", "scrub", "--store", store);
         assertEquals(1, found.code());
-        assertTrue(found.out().contains("image disk: 0 chunks mended, 1 lost"), found.out());
+        assertTrue(found.out().contains("image disk: 0 chunks repaired, 1 lost"), found.out());
         assertTrue(CliRun.good("image", "scrub", "--store", store, "--mend-from", other)
-                .contains("1 chunks mended, 0 lost"));
+                .contains("1 chunks repaired, 0 lost"));
         assertTrue(CliRun.good("image", "scrub", "--store", store).contains(": 0 damaged"));
         assertEquals(
                 CliException.NOT_FOUND,
@@ -172,14 +172,14 @@ final class ImageStoreCommandsTest {
     }
 
     @Test
-    void whatNeedsAStoreSaysSo() {
+    void storeOnlyCommandsRequireTheStoreOption() {
         CliRun ran = CliRun.of("image", "gc");
         assertEquals(CliException.USAGE, ran.code());
         assertTrue(ran.err().contains("--store"), ran.err());
     }
 
     @Test
-    void anImageTellsWhereItCameFromAndIsPrunedOnceNoVolumeLiesOnIt() {
+    void anImageShowsItsSourceAndIsPrunedOnceNoVolumeUsesIt() {
         CliRun.good("image", "import", "--store", store, file.toString());
         CliRun.good("image", "tag", "--store", store, "disk", "twin");
         CliRun.good("volume", "create", "--store", store, "web", "--image", "disk");
@@ -187,7 +187,7 @@ final class ImageStoreCommandsTest {
         assertTrue(told.matches("(?s).*made of +\\S*disk.raw\n.*also named +disk\n.*volumes +web\n"), told);
         String history = CliRun.good("image", "history", "--store", store, "disk");
         assertTrue(history.contains("import " + file), history);
-        assertEquals("No image is unused.\n", CliRun.good("image", "prune", "-af", "--store", store));
+        assertEquals("There are no unused images.\n", CliRun.good("image", "prune", "-af", "--store", store));
 
         CliRun.good("volume", "rm", "--store", store, "web");
         CliRun.good("image", "prune", "--store", store);

@@ -64,7 +64,7 @@ class InspectCommandTest {
     }
 
     @Test
-    void showsAVmWhoseDevicesCannotBeAskedFor() {
+    void showsAVmWhoseDevicesAreUnavailable() {
         answer("/v1/vms/web", 200, "{\"name\":\"web\",\"state\":\"running\"}");
         answer("/v1/vms/web/devices", 409, "{\"code\":\"REFUSED\",\"message\":\"VM web does not run on this host\"}");
         assertEquals(0, inspect());

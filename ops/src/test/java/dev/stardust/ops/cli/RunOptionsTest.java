@@ -41,7 +41,7 @@ class RunOptionsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"debian,", "debian,ro", "debian,iops=many", "debian,iops="})
-    void aDiskOptionThatNobodyKnowsIsRefused(String text) {
+    void rejectsUnknownDiskOptions(String text) {
         CliException refused = assertThrows(CliException.class, () -> DiskOption.parse(text));
         assertTrue(refused.getMessage().contains("iops=1000"), refused.getMessage());
     }
@@ -62,13 +62,13 @@ class RunOptionsTest {
                 "nat,limit=",
                 "bridge:,limit=1Mbit"
             })
-    void anythingElseIsRefusedWithWhatThereIs(String text) {
+    void anInvalidNetworkListsTheValidForms(String text) {
         CliException refused = assertThrows(CliException.class, () -> NetworkOption.parse(text));
         assertTrue(refused.getMessage().contains("nat, nat:8080:80 or bridge:NAME"));
     }
 
     @Test
-    void anIsoIsAnImageOfItsFilesName() {
+    void derivesTheImageNameFromTheIsoFileName() {
         assertEquals("debian-12-9-0-amd64-netinst", IsoImport.nameOf(Path.of("/x/debian-12.9.0-amd64-netinst.iso")));
         assertEquals("small-disc", IsoImport.nameOf(Path.of("Small Disc.ISO")));
         assertEquals("iso", IsoImport.nameOf(Path.of("...iso")));
@@ -83,15 +83,15 @@ class RunOptionsTest {
     }
 
     @Test
-    void aWayToStartThatIsNoneOrTwoIsRefused() {
+    void rejectsUnknownAndConflictingBootOptions() {
         CliException unknown = assertThrows(CliException.class, () -> IsoBoot.field("BIOS", null));
-        assertEquals("--iso-boot is fast or bios, not 'BIOS'", unknown.getMessage());
+        assertEquals("--iso-boot must be fast or bios, not 'BIOS'", unknown.getMessage());
         CliException both = assertThrows(CliException.class, () -> IsoBoot.field("bios", "linux"));
-        assertTrue(both.getMessage().contains("give one"), both.getMessage());
+        assertTrue(both.getMessage().contains("cannot be combined"), both.getMessage());
     }
 
     @Property(seed = "1")
-    void theNameOfAnIsoIsAlwaysOneThatImagesMayHave(@ForAll String file) {
+    void derivedIsoNamesAreAlwaysValid(@ForAll String file) {
         String name = IsoImport.nameOf(Path.of(file.replace('/', '-').replace('\0', '-') + ".iso"));
         assertTrue(name.matches("[a-z0-9-]{1,40}"), name);
     }

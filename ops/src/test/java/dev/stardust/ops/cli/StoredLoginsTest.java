@@ -42,7 +42,7 @@ class StoredLoginsTest {
     }
 
     @Test
-    void onlyWhatIsAskedForIsReadAndPodmansComesFirst() throws IOException {
+    void readsOnlyRequestedCredentialsAndPrefersPodman() throws IOException {
         assertEquals(Map.of(), logins("quay.io/a"));
         write(".docker/config.json", "https://index.docker.io/v1/", "docker");
         assertEquals(Map.of("docker.io/library/a", login("docker")), logins("docker.io/library/a", "quay.io/a"));
@@ -58,7 +58,7 @@ class StoredLoginsTest {
     }
 
     @Test
-    void tokensAndDamageAreToldApart() throws IOException {
+    void readsIdentityTokensAndRejectsDamagedEntries() throws IOException {
         Path file = Files.createDirectories(home.resolve(".docker")).resolve("config.json");
         Files.writeString(file, "{\"auths\":{\"r.io\":{\"auth\":\"PHRva2VuPjo=\",\"identitytoken\":\"t\"}}}");
         assertEquals("t", logins("r.io/a").get("r.io/a").identityToken());

@@ -24,7 +24,7 @@ class TemplateTest {
     }
 
     @Test
-    void eachOfAListHasALineWithFieldsByOurNamesOrThoseOfContainerTools() throws IOException {
+    void printsALinePerItemWithStardustOrDockerFieldNames() throws IOException {
         assertEquals("web is running\ndatabase is stopped\n", printed("{{.Names}} is {{ .state }}", VMS));
         assertEquals("<no value>\n4\n", printed("{{.State.ExitCode}}", VMS));
         assertEquals(
@@ -40,7 +40,7 @@ class TemplateTest {
     }
 
     @Test
-    void whatIsMoreThanFieldsIsRefused() {
+    void rejectsTemplateActions() {
         assertThrows(CliException.class, () -> new Template("{{range .Mounts}}{{.Name}}{{end}}"));
     }
 }

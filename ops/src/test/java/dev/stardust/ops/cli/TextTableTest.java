@@ -18,7 +18,7 @@ final class TextTableTest {
     }
 
     @Test
-    void durationsAndSizesAreForPeople() {
+    void formatsDurationsAndSizes() {
         assertEquals("", Units.duration(0));
         assertEquals("59s", Units.duration(59_999));
         assertEquals("1m1s", Units.duration(61_000));

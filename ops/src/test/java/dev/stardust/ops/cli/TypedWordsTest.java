@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class TypedWordsTest {
     @Test
-    void whatIsWrongIsToldByWhatWasTyped() {
+    void errorsNameOptionsInsteadOfFields() {
         assertEquals(
                 "--memory: too much\n--net or --publish: taken\n--label: x\nVM a: is there\nnothing here",
                 TypedWords.typed(
@@ -18,7 +18,7 @@ class TypedWordsTest {
     }
 
     @Test
-    void textIsReadAsEditorsSaveIt() {
+    void decodesUtf8AndUtf16() {
         String text = "name: \u00fc\n";
         for (byte[] saved : new byte[][] {
             text.getBytes(StandardCharsets.UTF_8),

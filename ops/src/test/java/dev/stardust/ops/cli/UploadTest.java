@@ -30,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The side of the command line, against a server that takes whatever comes. */
+/** Tests the client side of uploads against a mock server that accepts everything. */
 class UploadTest {
     private static final int MIB = 1 << 20;
 
@@ -85,7 +85,7 @@ class UploadTest {
         return CompletableFuture.completedFuture(answer);
     }
 
-    /** As a node that is upgraded while somebody sends to it. */
+    /** Simulates a node restart during an upload. */
     private void restart() {
         ApiServer old = server;
         Thread thread = new Thread(() -> {
@@ -113,7 +113,7 @@ class UploadTest {
     }
 
     @Test
-    void dataIsSentWithoutHolesAlsoWhenTheNodeIsStartedAnewMeanwhile() throws IOException {
+    void skipsHolesAndSurvivesANodeRestart() throws IOException {
         Path file = sparse();
         breaksAt = 3;
         assertEquals("/node/disk.raw", Upload.to(client, file, "disk", path -> path));
@@ -127,7 +127,7 @@ class UploadTest {
     }
 
     @Test
-    void whatIsThereIsNotSentAgain() throws IOException {
+    void resumesAtTheReportedOffset() throws IOException {
         there = 4L * MIB + 5;
         Upload.to(client, sparse(), "disk", path -> path);
         assertEquals(there, offsets.get(0));
@@ -135,7 +135,7 @@ class UploadTest {
     }
 
     @Test
-    void whatComesFromAPipeIsForgottenIfItCannotBeImported() {
+    void removesAPipedUploadIfTheImportFails() {
         byte[] zerosAndMore = new byte[3 * MIB + 9];
         zerosAndMore[2 * MIB + 1] = 7;
         CliException refused = assertThrows(
@@ -150,7 +150,7 @@ class UploadTest {
     }
 
     @Test
-    void aRefusalIsNotTriedAgain() throws IOException {
+    void doesNotRetryARefusal() throws IOException {
         server.close();
         server = new ApiServer(
                 new Routes().on(Uploads.BEGIN, call -> {

@@ -84,7 +84,7 @@ final class VolumeCommandTest {
     }
 
     @Test
-    void theListTellsSizesAndLayers() throws IOException {
+    void listShowsSizesAndLayers() throws IOException {
         volume("create", "empty", "--size", "10GiB");
         volume("create", "web", "--image", "debian");
         JsonNode list = ApiClient.JSON.readTree(volume("ls", "-o", "json"));
@@ -94,7 +94,7 @@ final class VolumeCommandTest {
     }
 
     @Test
-    void wrongRequestsHaveCodesOfTheirOwn() throws IOException {
+    void invalidRequestsFailWithTheirExitCodes() throws IOException {
         volume("create", "v", "--size", "1MiB");
         assertEquals(CliException.CONFLICT, code("create", "v", "--size", "1MiB"));
         assertEquals(CliException.NOT_FOUND, code("create", "w", "--image", "nothing"));

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class VolumeMountOptionTest {
     @Test
-    void whatIsWrittenIsWhatADeploymentFileSays() {
+    void parsesVolumesIntoDeploymentFileEntries() {
         assertEquals(Map.of("name", "data", "path", "/data"), VolumeMountOption.parse("data:/data"));
         assertEquals(
                 Map.of("name", "d.1_x-y", "path", "/srv/a b", "readOnly", true),
@@ -31,7 +31,7 @@ class VolumeMountOptionTest {
     }
 
     @Test
-    void whatBeginsAsAPathIsAFolderOfThisMachine() {
+    void aPathNamesAHostDirectory() {
         String here = Path.of("").toAbsolutePath().toString();
         assertEquals(Map.of("folder", "/srv", "path", "/data"), VolumeMountOption.parse("/srv:/data/"));
         assertEquals(Map.of("folder", "/", "path", "/h", "readOnly", true), VolumeMountOption.parse("/:/h:ro,z"));
@@ -46,25 +46,25 @@ class VolumeMountOptionTest {
 
     @ParameterizedTest
     @CsvSource({
-        "/srv, it is NAME:/path",
-        "/srv:/data:size=1GiB, a folder has the room",
-        "~other/x:/data, only your own home",
-        ":/data, it is NAME:/path",
-        "data, it is NAME:/path",
-        "data:, it is NAME:/path",
-        "data:/d:z, only ro",
-        "data:/d:ro:rw, one too many",
-        "data:/d:size=1GiB:size=1GiB, one too many"
+        "/srv, expected NAME:/path",
+        "/srv:/data:size=1GiB, does not apply to a host directory",
+        "~other/x:/data, ~USER is not supported",
+        ":/data, expected NAME:/path",
+        "data, expected NAME:/path",
+        "data:, expected NAME:/path",
+        "data:/d:z, the only options after the path",
+        "data:/d:ro:rw, repeats or contradicts",
+        "data:/d:size=1GiB:size=1GiB, repeats or contradicts"
     })
-    void whatIsWrongIsToldWithWhy(String text, String why) {
+    void errorsExplainTheCause(String text, String why) {
         CliException refused = assertThrows(CliException.class, () -> VolumeMountOption.parse(text));
         assertEquals(CliException.USAGE, refused.exitCode());
         assertTrue(refused.getMessage().contains(why), refused.getMessage());
     }
 
-    /** Whatever is typed is either refused in words or comes through whole. */
+    /** Any input is either rejected with a usage error or parsed without losing a part. */
     @Property(seed = "1")
-    void nothingThatIsTypedGetsThroughAsSomethingElse(
+    void noInputIsMisparsed(
             @ForAll
                     @Chars({':', '/', '.', '=', '-', '_', '\n', ' '})
                     @CharRange(from = 'n', to = 's')
@@ -97,7 +97,7 @@ class VolumeMountOptionTest {
     }
 
     @Test
-    void aDotBeforeALineBreakIsNoFolder() {
+    void aDotBeforeALineBreakIsNotADirectory() {
         assertTrue(VolumeMountOption.parse(".\n:/data").containsKey("name"));
     }
 }

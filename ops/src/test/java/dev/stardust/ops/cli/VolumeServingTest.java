@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Programs of others work on volumes that are served. */
+/** Checks served volumes with third-party NBD clients. */
 final class VolumeServingTest {
     private static final int MIB = 1 << 20;
     private static final long LIMIT_S = 60;
@@ -50,7 +50,7 @@ final class VolumeServingTest {
         return "nbd+unix:///web?socket=" + socket;
     }
 
-    /** Serves the volume until the last client is gone, while something is done with it. */
+    /** Runs {@code work} while the volume is served with {@code --once}. */
     private void served(Work work, String... options) throws Exception {
         CompletableFuture<CliRun> serving = CompletableFuture.supplyAsync(() -> {
             List<String> args = new java.util.ArrayList<>(
@@ -74,7 +74,7 @@ final class VolumeServingTest {
     }
 
     @Test
-    void qemuComparesAVolumeWithWhatItWasMadeOf() throws Exception {
+    void qemuFindsAVolumeIdenticalToItsImage() throws Exception {
         served(() -> run("qemu-utils", "qemu-img", "compare", "-f", "raw", "-F", "raw", url(), raw.toString()));
     }
 
@@ -88,7 +88,7 @@ final class VolumeServingTest {
     }
 
     @Test
-    void whatQemuWritesIsInTheVolume() throws Exception {
+    void qemuWritesReachTheVolume() throws Exception {
         served(() -> run(
                 "qemu-utils",
                 "qemu-io",
@@ -141,7 +141,7 @@ final class VolumeServingTest {
     }
 
     @Test
-    void whatIsWrongIsTold() {
+    void rejectsInvalidArguments() {
         assertEquals(
                 CliException.USAGE,
                 CliRun.of("volume", "export", "--store", store, "web").code());
@@ -162,7 +162,7 @@ final class VolumeServingTest {
                         .code());
     }
 
-    /** The process of its own, since a signal is what is tested. */
+    /** Uses a child process, because the test sends a signal. */
     @Test
     void aSignalEndsServingAndKeepsWhatWasWritten() throws Exception {
         Process process = new ProcessBuilder(

@@ -59,7 +59,7 @@ class CopyTest {
         return new ArchiveRecord(ArchiveRecord.DATA, bytes(text));
     }
 
-    /** Breaks off behind these. */
+    /** Returns a source that fails after these records. */
     private static Source source(ArchiveRecord... records) {
         ArrayDeque<ArchiveRecord> left = new ArrayDeque<>(List.of(records));
         return () -> {
@@ -89,14 +89,14 @@ class CopyTest {
     }
 
     @Test
-    void whatBreaksOffLeavesNothing() throws IOException {
+    void aBrokenCopyLeavesNothingBehind() throws IOException {
         assertEquals("broken off", refused(file(""), data("some")));
         assertEquals(
                 "broken off", refused(folder(""), file("/a"), data("all"), folder("/b"), file("/b/c"), data("some")));
     }
 
     @Test
-    void whatIsKilledLeavesNothing() throws Exception {
+    void aKilledCopyLeavesNothingBehind() throws Exception {
         Path to = folder.resolve("to");
         LocalAgent agent = LocalAgent.start(AgentCommand.unpacking(to.toString()));
         for (ArchiveRecord record : List.of(folder(to.toString()), file(to + "/a"), data("all"), file(to + "/b"))) {
@@ -109,8 +109,8 @@ class CopyTest {
     }
 
     @Test
-    void aGuestGetsNothingToWhereItWasNotSent() throws IOException {
-        String outside = "a file comes that is not in the folder before it";
+    void aGuestCannotWriteOutsideTheTarget() throws IOException {
+        String outside = "invalid copy stream: an entry lies outside its parent directory";
         assertEquals(outside, refused(folder(""), file("/../escaped")));
         assertEquals(outside, refused(folder(""), file("/a/../../escaped")));
         assertEquals(outside, refused(folder(""), file("/..")));
@@ -124,7 +124,7 @@ class CopyTest {
                         ArchiveRecord.end())
                 .contains("ot a directory"));
         assertEquals(
-                "a file is the same as one that did not come",
+                "invalid copy stream: a hard link refers to a file that was not sent",
                 refused(folder(""), entry("/shadow", false, null, false, "/../../etc/shadow")));
     }
 
@@ -159,7 +159,7 @@ class CopyTest {
                         CopyException.class,
                         () -> copy(new TarSource(new ByteArrayInputStream(escaping)), unpacking(back), "", back))
                 .getMessage()
-                .contains("leads out"));
+                .contains("points outside"));
     }
 
     private static byte[] run(String... command) throws Exception {
@@ -172,7 +172,7 @@ class CopyTest {
     }
 
     @Test
-    void aFileOfProcThatSaysItIsEmptyComesWholeInATar() throws Exception {
+    void aProcFileOfSizeZeroIsArchivedCompletely() throws Exception {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         Source packed = AgentCommand.source(LocalAgent.start(AgentCommand.packing("/proc/version", false)));
         copy(packed, new ContentTarget(out, true), "version", Path.of("-"));

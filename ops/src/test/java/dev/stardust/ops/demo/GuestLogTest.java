@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 final class GuestLogTest {
     @Test
-    void heartbeatsDigestAndComplaintsAreRead() {
+    void parsesHeartbeatsDigestAndErrors() {
         GuestLog log = GuestLog.parse(
                 """
                 disk sha256=ab bytes=1 ms=2
@@ -28,14 +28,14 @@ final class GuestLogTest {
     }
 
     @Test
-    void aLineWithoutItsEndIsLeftOut() {
+    void ignoresAnUnterminatedLine() {
         GuestLog log = GuestLog.parse("hb n=1 t_ms=5\nhb n=2");
         assertEquals(1, log.heartbeats().size());
         assertFalse(log.ready());
     }
 
     @Property(seed = "1")
-    void anythingCanBeRead(@ForAll String text) {
+    void parsesAnyTextWithoutFailing(@ForAll String text) {
         GuestLog log = GuestLog.parse(text);
         assertEquals(log.heartbeats().isEmpty(), log.last().isEmpty());
     }

@@ -51,7 +51,7 @@ class InstallationTest {
     }
 
     @Test
-    void whoIsToldToWriteArchivesTellsItsChildren() {
+    void archiveWritingIsPassedOnToChildJvms() {
         System.setProperty(WRITE, "/archives");
         assertEquals(
                 List.of(

@@ -27,7 +27,7 @@ class TokenFileTest {
     }
 
     @Test
-    void aTokenIsMadeOnceForItsOwnerAlone() throws IOException {
+    void createsATokenOnceThatOnlyItsOwnerCanRead() throws IOException {
         String token = TokenFile.loadOrCreate(file);
         assertTrue(token.matches("[0-9a-f]{48}"), token);
         assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(file)));
