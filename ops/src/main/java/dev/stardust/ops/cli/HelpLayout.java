@@ -54,8 +54,7 @@ final class HelpLayout {
     /** Applies the layout to the top-level command and all subcommands that it has so far. */
     static void apply(CommandLine root) {
         Map<String, IHelpSectionRenderer> sections = new LinkedHashMap<>(root.getHelpSectionMap());
-        sections.put(
-                UsageMessageSpec.SECTION_KEY_SYNOPSIS, help -> synopsis(help.commandSpec()) + "\n");
+        sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, help -> synopsis(help.commandSpec()) + "\n");
         sections.put(UsageMessageSpec.SECTION_KEY_DESCRIPTION, HelpLayout::description);
         sections.put(UsageMessageSpec.SECTION_KEY_PARAMETER_LIST, HelpLayout::arguments);
         sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, HelpLayout::options);
@@ -135,7 +134,10 @@ final class HelpLayout {
     }
 
     private static String table(List<? extends ArgSpec> arguments) {
-        return arguments.stream().filter(argument -> !argument.hidden()).map(HelpLayout::row).collect(Collectors.joining());
+        return arguments.stream()
+                .filter(argument -> !argument.hidden())
+                .map(HelpLayout::row)
+                .collect(Collectors.joining());
     }
 
     private static String row(ArgSpec argument) {
@@ -199,9 +201,7 @@ final class HelpLayout {
         }
         return section(
                 "Examples",
-                Arrays.stream(examples)
-                        .map(example -> "  " + example + "\n")
-                        .collect(Collectors.joining()));
+                Arrays.stream(examples).map(example -> "  " + example + "\n").collect(Collectors.joining()));
     }
 
     private static String section(String heading, String body) {

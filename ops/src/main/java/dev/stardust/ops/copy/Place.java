@@ -20,8 +20,7 @@ final class Place {
         boolean slash = typed.endsWith("/");
         if (!there.isThere()) {
             if (slash && !source.isFolder()) {
-                throw new CopyException(
-                        "the directory " + typed + " does not exist: create it first, or omit the trailing /");
+                throw new CopyException(typed + " is not a directory: create it first, or omit the trailing /");
             }
             if (!there.again() && !parents) {
                 throw new CopyException("the parent directory of " + typed + " does not exist: create it first");

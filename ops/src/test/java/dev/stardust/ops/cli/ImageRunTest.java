@@ -73,7 +73,18 @@ class ImageRunTest {
                     yield Map.of("job", "j");
                 }
                 case SEEK -> null;
-                case "GET /v1/registries/seek?remote=false&name=ubuntu" -> Map.of("reference", "docker.io/library/ubuntu:latest", "name", "ubuntu", "sources", List.of(), "told", false, "hint", "");
+                case "GET /v1/registries/seek?remote=false&name=ubuntu" ->
+                    Map.of(
+                            "reference",
+                            "docker.io/library/ubuntu:latest",
+                            "name",
+                            "ubuntu",
+                            "sources",
+                            List.of(),
+                            "told",
+                            false,
+                            "hint",
+                            "");
                 case "GET /v1/jobs/j" -> Map.of("state", job, "code", "REFUSED", "message", "no host has room");
                 case "POST /v1/vms/x/sessions" -> notPlaced-- > 0 ? null : NOTHING;
                 case "POST /v1/vms/x/sessions/ID/input" -> Map.of("taken", 1_000_000, "ended", false);
@@ -248,7 +259,11 @@ class ImageRunTest {
 
     @Test
     void aMissingImageComesWithTheCommandThatPullsIt() throws Exception {
-        assertEnds(125, "", "stardust: there is no image ubuntu in the cluster (see 'stardust image ls'). Pull it with"
-                + " 'stardust pull docker.io/library/ubuntu:latest'\n", run("ubuntu"));
+        assertEnds(
+                125,
+                "",
+                "stardust: there is no image ubuntu in the cluster (see 'stardust image ls'). Pull it with"
+                        + " 'stardust pull docker.io/library/ubuntu:latest'\n",
+                run("ubuntu"));
     }
 }

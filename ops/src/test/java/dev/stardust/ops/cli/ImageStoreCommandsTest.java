@@ -123,7 +123,7 @@ final class ImageStoreCommandsTest {
         CliRun.good("image", "import", "--store", store, "--name", "a", file.toString());
         CliRun.good("image", "import", "--store", store, "--name", "b", file.toString());
         CliRun.good("image", "rm", "--store", store, "a");
-        assertTrue(CliRun.good("image", "gc", "--store", store).contains("0 B of it freed"));
+        assertTrue(CliRun.good("image", "gc", "--store", store).contains("of which 0 B freed"));
         CliRun.good("image", "rm", "--store", store, "b");
         JsonNode dry = ApiClient.JSON.readTree(CliRun.good("image", "gc", "--store", store, "--dry-run", "-o", "json"));
         assertTrue(dry.path("freedBytes").asLong() > 2 << 20, dry.toString());
