@@ -70,7 +70,9 @@ class CliHelpTest {
         for (CommandSpec command : CliReference.commands()) {
             assertSentence(command.qualifiedName(), command.usageMessage().description()[0]);
             for (ArgSpec argument : command.args()) {
-                if (!argument.hidden()) {
+                if (argument.userObject() == null) {
+                    assertTrue(argument.description().length > 0, argument.toString()); // A device option.
+                } else if (!argument.hidden()) {
                     assertSentence(command.qualifiedName() + " " + argument, argument.description());
                 }
             }
