@@ -29,30 +29,33 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Finds out what {@link RebalancePlan} needs: which VMs may move, and what of each is its own. */
+/**
+ * Plans a rebalance. It collects the input of {@link RebalancePlan}: which VMs may be migrated, and how much data each
+ * migration would send.
+ */
 public record Balance(HostDesk hosts) {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(5);
 
-    /** So many VMs are measured for one plan. */
+    /** The maximum number of VMs that are measured for one plan. */
     private static final int MOST_MEASURED = 200;
 
     /**
-     * What is to be done.
+     * The proposed migrations.
      *
-     * @param staying why other VMs of the hosts that should give some away do not move, by their names
+     * @param staying by VM name, why other VMs on the overloaded hosts are not migrated
      */
     public record Proposal(List<RebalancePlan.Step> moves, Map<String, String> staying) {}
 
     /**
-     * Which VMs are wanted.
+     * The criteria for VMs that may be migrated.
      *
-     * @param settledMs how long one must have run on its host
-     * @param breaks whether connections may break
-     * @param spared those that are left alone for now
+     * @param settledMs how long a VM must have run on its host
+     * @param breaks whether a migration may break network connections
+     * @param spared the VMs to skip this time
      */
     public record Choice(long settledMs, boolean breaks, Set<String> spared) {}
 
-    /** Why a VM is never moved for balance; empty if it may be. */
+    /** Returns why rebalancing never migrates a VM, or empty if it may. */
     public static Optional<String> fixedBy(Picture picture, VmEntry vm) {
         try {
             vm.spec().requireSavable();
@@ -60,7 +63,7 @@ public record Balance(HostDesk hosts) {
             return Optional.of(e.getMessage());
         }
         if (!vm.spec().extras().volumes().isEmpty()) {
-            return Optional.of("it has volumes, which move only when asked");
+            return Optional.of("it has volumes, which are migrated only on request");
         }
         if (vm.ruled().stays()) {
             return Optional.of("it has 'rebalance: false'");
@@ -70,10 +73,13 @@ public record Balance(HostDesk hosts) {
         }
         return Optional.ofNullable(vm.ruled().with())
                 .filter(picture.vms()::containsKey)
-                .map(other -> "it is to be with " + other);
+                .map(other -> "it is configured to run on the same host as " + other);
     }
 
-    /** At most so many moves. Asks hosts only if the registry alone shows that some are of use. */
+    /**
+     * Proposes up to {@code most} migrations. Queries hosts only if the cluster state suggests that a migration would
+     * help.
+     */
     public CompletionStage<Proposal> propose(Picture picture, Choice choice, int most) {
         List<HostView> all = HostView.of(picture);
         Set<String> wantedBeside = picture.vms().values().stream()
@@ -95,7 +101,8 @@ public record Balance(HostDesk hosts) {
                 .filter(guess ->
                         fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty())
                 .toList();
-        // By all, to tell why some stay; by those that may move, so that the others do not take all turns.
+        // Plan with all VMs, to report why some stay. Also plan with only the movable VMs, so that the others do not
+        // use up the limit.
         Set<String> sources = Stream.of(List.copyOf(guessed.values()), free)
                 .flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size())).stream())
                 .map(RebalancePlan.Step::from)
@@ -107,7 +114,7 @@ public record Balance(HostDesk hosts) {
             if (sources.contains(guess.host()) && !choice.spared().contains(name) && asked.size() < MOST_MEASURED) {
                 VmEntry vm = picture.vms().get(name);
                 fixedBy(picture, vm)
-                        .or(() -> Optional.of("another VM is to be with it").filter(why -> wantedBeside.contains(name)))
+                        .or(() -> Optional.of("another VM is configured to run on the same host as this one").filter(why -> wantedBeside.contains(name)))
                         .ifPresentOrElse(
                                 why -> staying.put(name, why),
                                 () -> asked.add(measure(picture, vm, guess.host(), choice)
@@ -121,25 +128,25 @@ public record Balance(HostDesk hosts) {
                 .thenApply(done -> new Proposal(RebalancePlan.of(all, List.copyOf(measured.values()), most), staying));
     }
 
-    /** Fails with why it stays for now. */
+    /** Measures a VM. If the VM cannot be migrated now, the stage fails with the reason. */
     private CompletionStage<Candidate> measure(Picture picture, VmEntry vm, String host, Choice choice) {
         String name = vm.spec().name();
         return hosts.look(host, name).thenCompose(seen -> {
-            VmView view = seen.filter(one -> one.in(VmState.RUNNING)).orElseThrow(() -> stays("it does not run"));
+            VmView view = seen.filter(one -> one.in(VmState.RUNNING)).orElseThrow(() -> stays("it is not running"));
             if (System.currentTimeMillis() - view.sinceMs() < choice.settledMs()) {
-                throw stays("it has not been there for long");
+                throw stays("it started on its host only recently");
             }
             List<ResolvedSpec.Nic> nat = vm.spec().networks().stream()
                     .filter(nic -> nic.bridge() == null && !choice.breaks())
                     .toList();
             if (nat.stream().anyMatch(nic -> !nic.ports().isEmpty())) {
-                throw stays("it is reached at ports of its host");
+                throw stays("it publishes ports on its host");
             }
             return hosts.<DeviceReports>ask(
-                            host, LOOK_TIMEOUT, "measuring " + name, told -> new GuestRequest.LookAtDevices(name, told))
+                            host, LOOK_TIMEOUT, "measuring the memory use of VM " + name, told -> new GuestRequest.LookAtDevices(name, told))
                     .thenApply(devices -> {
                         if (!nat.isEmpty() && !devices.hasNoConnections()) {
-                            throw stays("it may have connections that a move would break");
+                            throw stays("it may have network connections that a migration would break");
                         }
                         return new Candidate(
                                 Demand.of(picture, vm, view.hypervisor().split("/", 2)[0]), host, devices.ownBytes());

@@ -8,14 +8,17 @@ import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Deploy these VMs, all or none.
+ * A scheduler request to deploy a set of VMs, all or none.
  *
- * @param deployment name of the deployment, empty for a VM that is run alone
- * @param packedVms what is to be there, see {@link Packed}
+ * @param deployment the name of the deployment; empty for a standalone VM
+ * @param packedVms the desired VMs, compressed by {@link Packed}
  */
 public record Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo)
         implements Wish, ClusterMessage {
-    /** A thousand VMs would be too long for a message, but they are much alike. */
+    /**
+     * Creates the request. The VMs are compressed, because a thousand similar entries would otherwise exceed the
+     * message size limit.
+     */
     public static Deploy of(
             String deployment, List<VmEntry> vms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo) {
         return new Deploy(deployment, Packed.of(vms), options, replyTo);

@@ -7,15 +7,16 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * How a deployment treats VMs that are there.
+ * The options of a deploy, which mostly control how it treats existing VMs.
  *
- * @param prune whether VMs that its file has no more are stopped
- * @param freshDisks names of VMs that begin with the disks of their images again, whatever they wrote
- * @param back whether it is about a VM that goes back to a snapshot, of whatever deployment it is
- * @param update how VMs are changed; null for all at once
- * @param revision the file, for the deployment's history; or null
- * @param plan the {@link DeploymentPlan#id} of what alone may be done, or null
- * @param scaled entries of the file whose VMs alone are started or stopped, while none is changed; empty for a whole deployment
+ * @param prune whether to stop VMs that are no longer in the deployment file
+ * @param freshDisks the VMs whose disks are reset to their images, which discards their writes
+ * @param back whether the request restores a VM to a snapshot; the VM may belong to any deployment
+ * @param update the rolling update settings; null to change all VMs at once
+ * @param revision the file to record in the deployment's history, or null
+ * @param plan if not null, the deploy is refused unless its plan has this {@link DeploymentPlan#id}
+ * @param scaled for a scale request, the file entries whose VMs are started or stopped, without changing any VM;
+ *     otherwise empty
  * @param resizes the disks whose size differs from the file's
  */
 public record DeployOptions(
@@ -27,7 +28,7 @@ public record DeployOptions(
         String plan,
         Set<String> scaled,
         List<DiskResize> resizes) {
-    /** Nothing is stopped and nothing is lost. */
+    /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
     /** Options that resize no disk. */
@@ -42,24 +43,24 @@ public record DeployOptions(
         this(prune, freshDisks, back, update, revision, plan, scaled, List.of());
     }
 
-    /** Of no file in particular. */
+    /** Options without a revision or a rolling update. */
     public DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {
         this(prune, freshDisks, back, null, null, null, Set.of());
     }
 
-    /** Those of a file. */
+    /** Options for an ordinary deploy, as opposed to a restore. */
     public DeployOptions(boolean prune, Set<String> freshDisks) {
         this(prune, freshDisks, false);
     }
 
-    /** Those of a VM that goes back to a snapshot. */
+    /** Returns the options that restore a VM to a snapshot. */
     public static DeployOptions back(String vm) {
         return new DeployOptions(false, Set.of(vm), true);
     }
 
     public DeployOptions {
         freshDisks = new TreeSet<>(freshDisks);
-        scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // What an older version tells.
+        scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // Older nodes do not send this field.
         resizes = resizes == null ? List.of() : List.copyOf(resizes);
     }
 

@@ -40,12 +40,15 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Executes one {@link Rollout} on the leader: a thin shell around {@link DeploymentSteps}. */
+/**
+ * Executes one deploy ({@link Rollout}) on the leader. It sends the requests that {@link DeploymentSteps} chooses to
+ * the hosts, and records the progress in the cluster state.
+ */
 final class Deployment {
     private static final Logger LOG = LoggerFactory.getLogger(Deployment.class);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
-    /** What each VM more on a host may take: they share its processors. */
+    /** Extra start time for each VM of the deploy, because VMs that start together share the host's CPUs. */
     private static final Duration START_TIMEOUT_EACH = Duration.ofSeconds(10);
 
     /** How long a VM may stay busy with a failover or with a request of an earlier leader. */
@@ -54,12 +57,15 @@ final class Deployment {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration WATCH_EVERY = Duration.ofMillis(300);
 
-    /** The rollout stays in the registry, and the leader resumes it. */
+    /**
+     * Signals that this node cannot continue the rollout. The rollout stays in the cluster state, and the leader
+     * resumes it.
+     */
     private static final class HandedOver extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         HandedOver(Throwable cause) {
-            super("the leader resumes the deployment", cause);
+            super("the deploy was interrupted on this node; the leader will resume it", cause);
         }
     }
 
@@ -68,7 +74,7 @@ final class Deployment {
         private static final long serialVersionUID = 1L;
 
         HostGone(String host) {
-            super("its host " + host + " went away");
+            super("its host " + host + " went down or restarted");
         }
     }
 
@@ -130,7 +136,10 @@ final class Deployment {
                 steps.map(step -> work.apply(step).toCompletableFuture()).toArray(CompletableFuture[]::new));
     }
 
-    /** Continues once {@code written} is in the registry. A stored rollout must not act on what the next leader cannot know. */
+    /**
+     * Continues once {@code written} is committed. A stored rollout must not take a step that the next leader cannot
+     * see.
+     */
     private void after(CompletionStage<?> written, Runnable next) {
         written.whenComplete((done, failure) -> {
             if (failure != null && rollout.isStored()) {
@@ -142,7 +151,7 @@ final class Deployment {
     }
 
     private void abandon(Throwable failure) {
-        LOG.info("deployment {} stops here: {}", rollout.deployment(), Causes.text(failure));
+        LOG.info("stopped deploying {} on this node: {}", rollout.deployment(), Causes.text(failure));
         over.completeExceptionally(rollout.isCancelled(catalog.now()) ? cancelled() : new HandedOver(failure));
     }
 
@@ -151,7 +160,7 @@ final class Deployment {
                 ErrorCode.CONFLICT, "deployment " + rollout.deployment() + " was removed during the deploy");
     }
 
-    /** Fails unless this node still has to execute the rollout. */
+    /** Throws if this node has lost the leadership or the rollout was cancelled. */
     private Picture owned(Picture picture) {
         if (rollout.isStored() && (term.isEmpty() || !term.equals(catalog.leaderTerm()))) {
             throw new HandedOver(null);
@@ -193,7 +202,7 @@ final class Deployment {
             after(finish(), this::end);
         }
         for (Order order : orders) {
-            // Asynchronous, because a long row of steps that are done already would overflow the stack.
+            // Asynchronous, because a long run of already completed steps would overflow the stack.
             gated(order).whenCompleteAsync((reply, failure) -> answered(order, reply, failure));
         }
     }
@@ -203,7 +212,7 @@ final class Deployment {
             String why = steps.firstFailure();
             return write("halting an update", picture -> rollout.halt(picture, why));
         }
-        return rollout.isStored() ? write("ending a deploy", rollout::finish) : CompletableFuture.completedStage(null);
+        return rollout.isStored() ? write("finishing a deploy", rollout::finish) : CompletableFuture.completedStage(null);
     }
 
     private synchronized void end() {
@@ -232,7 +241,7 @@ final class Deployment {
         go(steps.answered(order, reply));
     }
 
-    /** Under an update a VM that was started counts once it is well. */
+    /** Executes a request. In a rolling update, a start succeeds only once the VM is healthy. */
     private CompletionStage<VmReply> gated(Order order) {
         Step step = order.step();
         if (rollout.update() == null
@@ -299,14 +308,14 @@ final class Deployment {
     }
 
     private CompletionStage<Void> putForward(Step step) {
-        return write("changing " + step.vm(), picture -> rollout.putForward(picture, step));
+        return write("updating VM " + step.vm(), picture -> rollout.putForward(picture, step));
     }
 
     private CompletionStage<Void> takeBack(Step step) {
-        return write("taking a change back", picture -> rollout.takeBack(picture, step, sent.contains(step.vm())));
+        return write("rolling back a change", picture -> rollout.takeBack(picture, step, sent.contains(step.vm())));
     }
 
-    /** Makes a VM run as its entry in the registry says, and follows the VM to another host if it fails over. */
+    /** Makes a VM run as its entry in the cluster state specifies. Follows the VM to another host if it fails over. */
     private final class Run {
         private final Step step;
         private final boolean back;
@@ -351,7 +360,7 @@ final class Deployment {
                                 return confirmed(picture, reply); // The host has the spec, also if the start failed.
                             }
                             if (reply.code() == ErrorCode.NOT_FOUND && !moved) {
-                                // It was never started: the node died that led its first deployment.
+                                // The VM was never started, because the leader died during its first deploy.
                                 return startAnew(step, picture).thenCompose(started -> confirmed(picture, started));
                             }
                             if (first) {
@@ -363,7 +372,10 @@ final class Deployment {
             });
         }
 
-        /** A repeated request restarts the VM again only if no host has taken the first. A single VM has no record of that. */
+        /**
+         * A repeated request restarts the VM only if no host has accepted the first request. A standalone VM has no
+         * record of that.
+         */
         private HostActor.Command request(VmEntry entry, boolean moved, ActorRef<VmReply> told) {
             boolean due = !repeated || entry.awaitsHost() || (entry.deployment().isEmpty() && !moved);
             return new HostActor.RunAs(
@@ -374,10 +386,13 @@ final class Deployment {
                     told);
         }
 
-        /** Starts the VM on the disks that it has, unless a rollback is about to. The step fails, unless it is the rollback. */
+        /**
+         * Handles a failed disk resize: starts the VM on its existing disks, unless a rollback will do so. The step
+         * fails unless it is part of the rollback.
+         */
         private CompletionStage<VmReply> notResized(VmReply failed) {
             CompletionStage<Void> kept = write(
-                    "keeping the disks of " + step.vm(), picture -> rollout.keepDisks(picture, step, failed.disks()));
+                    "recording the disks of VM " + step.vm(), picture -> rollout.keepDisks(picture, step, failed.disks()));
             if (!back
                     && rollout.update() != null
                     && rollout.update().rollback()
@@ -424,12 +439,12 @@ final class Deployment {
         }
     }
 
-    /** Asks the VM's host. Fails with {@link HostGone} as soon as that host can no longer answer. */
+    /** Sends a request to the VM's host. Fails with {@link HostGone} as soon as that host goes down or restarts. */
     private CompletionStage<VmReply> ask(
             Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placements().getOrDefault(step.vm(), step.place()).host();
         CompletableFuture<VmReply> reply =
-                hosts.ask(host, startTimeout, "VM " + step.vm(), message).toCompletableFuture();
+                hosts.ask(host, startTimeout, "starting VM " + step.vm(), message).toCompletableFuture();
         failWithHost(picture, host, reply);
         return reply;
     }
@@ -467,7 +482,7 @@ final class Deployment {
         return hosts.tell(place.host(), vm, timeout, told -> new HostActor.Act(vm, verb, told));
     }
 
-    /** Somebody may remove a VM at the moment at which it is started anew. */
+    /** Starts the VM, and removes it again if a user removed it in the meantime. */
     private CompletionStage<VmReply> startAnew(Step step, Picture asked) {
         return start(step, asked).thenCompose(reply -> catalog.current().thenCompose(picture -> {
             boolean wanted = picture.placements().containsKey(step.vm());
@@ -477,7 +492,10 @@ final class Deployment {
         }));
     }
 
-    /** VMs that were there may have been moved or removed, and hosts have stopped, since it was planned. */
+    /**
+     * Runs {@code then} with the VM's current placement. Since the plan, the VM may have been moved or removed, or its
+     * host stopped.
+     */
     private CompletionStage<VmReply> where(Step step, Function<Picture, CompletionStage<VmReply>> then) {
         return catalog.current().thenApply(this::owned).thenCompose(picture -> {
             Placement place = picture.placements().get(step.vm());
@@ -497,13 +515,11 @@ final class Deployment {
             return CompletableFuture.completedFuture(VmReply.failed(
                     step.vm(),
                     ErrorCode.REFUSED,
-                    "its host " + picture.hostName(place.host()) + " " + state.words()
-                            + ": start that, or give the VM up by 'stardust rm --force " + step.vm()
-                            + "' and deploy again"));
+                    "its host " + picture.hostName(place.host()) + " " + state.words() + ". Start the node on that host, or discard the VM with 'stardust rm --force " + step.vm() + "' and deploy again"));
         });
     }
 
-    /** Whether it runs where nobody can be asked now. */
+    /** Whether the VM cannot take requests now, because its node is stopped or it is migrating. */
     private static boolean isAway(Picture picture, String vm, HostState state) {
         return state == HostState.STOPPED || picture.goingTo(vm).isPresent();
     }
@@ -513,15 +529,18 @@ final class Deployment {
                 .anyMatch(step -> step.vm().equals(vm) && !step.to().isEmpty());
     }
 
-    /** A host that did not answer finds out by itself, when it reads the registry, that it has no such VM. */
+    /**
+     * Removes the new VMs from the cluster state. A host that did not respond removes its copy when it next reads the
+     * cluster state.
+     */
     private CompletionStage<Void> undo() {
         Optional<String> why = steps.rolledBackFor();
-        // A rolling update has taken back the VMs that it reached, and has not written the others.
+        // A rolling update has already rolled back the VMs that it reached, and has not written the others.
         Stream<Step> written = rollout.rewritten().stream()
                 .filter(step -> step.change().kind() != VmChange.Kind.RESTART || !rollout.isDeferred(step));
         return each(written, this::takeBack)
                 .thenCompose(done -> why.isEmpty()
-                        ? write("taking new VMs back", rollout::undo)
+                        ? write("removing the new VMs", rollout::undo)
                         : write("rolling back", picture -> rollout.rollBack(picture, why.get()))
                                 .thenCompose(back -> each(
                                         rollout.renumberedLater().stream(),
@@ -530,7 +549,7 @@ final class Deployment {
                                                 picture -> rollout.renumber(picture, step)))));
     }
 
-    /** Those that new VMs brought from a snapshot: they would be in the way of the next try. */
+    /** Removes the volumes that new VMs copied from a snapshot. Their names would conflict with the next attempt. */
     private CompletionStage<?> dropCopiedVolumes() {
         CompletionStage<?> all = CompletableFuture.completedStage(null);
         for (Step step : rollout.steps()) {
@@ -554,7 +573,7 @@ final class Deployment {
 
     private synchronized void endUndone(Throwable failure) {
         if (failure != null) {
-            LOG.warn("what was deployed in vain is still written down: {}", Causes.text(failure));
+            LOG.warn("cannot remove the VMs or volumes of a failed deploy from the cluster state: {}", Causes.text(failure));
         }
         steps.undone(failure == null);
         progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.news()));

@@ -37,22 +37,27 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/** What a deployment asks of the registry and of the hosts. The same picture gives the same plan, apart from the ids of new VMs. */
+/**
+ * The plan of a deploy: which VMs are created, restarted or stopped, and on which hosts. The same cluster state gives
+ * the same plan, apart from the ids of new VMs.
+ */
 public final class DeploymentPlan {
     /** The epoch of a VM's first placement. */
     private static final long FIRST_EPOCH = 1;
 
     private static final int ID_DIGITS = 12;
 
-    /** The word for a change of whether a VM fails over, which takes another kind of worker. */
+    /**
+     * The difference reported when failover is turned on or off for a VM. That change needs a different kind of worker.
+     */
     static final String RESTART = "restart";
 
     /**
-     * What becomes of one VM.
+     * The planned change to one VM.
      *
-     * @param entry what the registry is to say of it
-     * @param before what the registry says of it, null for a new one
-     * @param place where it is, or will be
+     * @param entry the VM's new entry in the cluster state
+     * @param before its current entry; null for a new VM
+     * @param place its current or planned placement
      */
     record Step(VmChange change, VmEntry entry, VmEntry before, Placement place) {
         String vm() {
@@ -75,7 +80,10 @@ public final class DeploymentPlan {
                             && there.deployment().equals(entry.deployment()));
         }
 
-        /** Replaces an entry, or none if {@code old} is null. A guard holds only for the worker that it was written for. */
+        /**
+         * Returns the operations that replace {@code old}, which is null for a new VM. A failover guard is valid only
+         * for the worker that it was written for, so it is deleted when failover is turned on or off.
+         */
         static List<Op> writing(VmEntry old, VmEntry next) {
             String vm = next.spec().name();
             return old != null && old.failsOver() != next.failsOver()
@@ -110,9 +118,9 @@ public final class DeploymentPlan {
     /**
      * Plans all VMs of a deployment or none.
      *
-     * @param deployment its name, empty for a VM that is run alone
-     * @throws ClusterException CONFLICT when a name is taken, a VM is being moved, or a volume has another size, REFUSED
-     *     when a VM fits nowhere, USAGE when the options name a VM that is not there
+     * @param deployment the deployment's name; empty for a standalone VM
+     * @throws ClusterException CONFLICT if a name is taken, a VM is migrating or a volume has a different size;
+     *     REFUSED if no host can take a VM; USAGE if the options name a VM that is not in the file
      */
     public static DeploymentPlan of(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
         DeploymentPlan plan = new DeploymentPlan(picture, deployment, wanted, options);
@@ -132,7 +140,7 @@ public final class DeploymentPlan {
         if (options.plan() != null && !options.plan().equals(plan.id())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "the cluster has changed since plan " + options.plan() + " was made: plan again");
+                    "plan " + options.plan() + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
         }
         return plan;
     }
@@ -142,7 +150,7 @@ public final class DeploymentPlan {
                 || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
     }
 
-    /** One that is over its quota already may stay so, and shrink. */
+    /** Enforces the quota. A deployment that is already over its quota may keep its size or shrink. */
     private void requireQuota() {
         picture.find(Kind.QUOTAS, deployment).ifPresent(quota -> {
             List<VmEntry> had =
@@ -152,9 +160,7 @@ public final class DeploymentPlan {
                     || (quota.memoryMib() > 0 && mib > Math.max(quota.memoryMib(), memoryMib(had)))) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "deployment " + deployment + " would have " + steps.size() + " VMs with " + mib
-                                + " MiB, those at rest included, which is over its quota: see 'stardust deployment quota "
-                                + deployment + "'");
+                        "deployment " + deployment + " would exceed its quota: it would have " + steps.size() + " VMs with " + mib + " MiB of memory, including stopped VMs. See 'stardust deployment quota " + deployment + "'");
             }
         });
     }
@@ -163,7 +169,7 @@ public final class DeploymentPlan {
         return vms.stream().mapToLong(vm -> vm.spec().memoryMib()).sum();
     }
 
-    /** Names what is done: the same for plans of one file that do the same to the same VMs. */
+    /** Returns the plan's id. Plans of the same file that make the same changes to the same VMs have the same id. */
     public String id() {
         String told = steps.stream()
                 .map(step -> Json.write(List.of(
@@ -180,7 +186,7 @@ public final class DeploymentPlan {
         if (!unknown.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "a fresh disk is asked for " + String.join(", ", unknown) + ", which the file does not have");
+                    "--fresh-disk names VMs that are not in the deployment file: " + String.join(", ", unknown));
         }
     }
 
@@ -196,7 +202,10 @@ public final class DeploymentPlan {
         return wanted.with(wanted.spec().withId(id));
     }
 
-    /** VMs that are restarted stay where they are, and grow first; new ones go where there is room left. */
+    /**
+     * Places the VMs. Restarted VMs stay on their hosts and reserve extra memory first; new VMs get the remaining
+     * capacity.
+     */
     private void place(List<Step> unplaced) {
         List<Demand> demands = new ArrayList<>();
         ImageHosts holders = new ImageHosts(picture);
@@ -263,7 +272,7 @@ public final class DeploymentPlan {
         });
     }
 
-    /** What becomes of each VM, for users. */
+    /** Returns the change to each VM, as shown to users. */
     public List<VmChange> changes() {
         return steps.stream().map(Step::change).toList();
     }
@@ -272,7 +281,9 @@ public final class DeploymentPlan {
         return steps;
     }
 
-    /** Whether the file differs from the last one, or the plan is an update that the history must show all the same. */
+    /**
+     * Whether the plan adds a revision: the file has changed, the last update halted, or a rolling update resets disks.
+     */
     private boolean addsRevision() {
         Revision file = options.revision();
         if (file == null) {
@@ -332,7 +343,10 @@ public final class DeploymentPlan {
                 stored);
     }
 
-    /** What makes it so, in one transaction: only if no name was taken meanwhile, and no VM has moved. */
+    /**
+     * Returns the transaction that commits this plan. It applies only if no name was taken and no VM has moved in the
+     * meantime.
+     */
     Change<DeploymentPlan> change(Rollout rollout) {
         List<Compare> when = new ArrayList<>();
         List<Op> then = new ArrayList<>(rollout.begin(picture));
@@ -353,7 +367,7 @@ public final class DeploymentPlan {
                 then.add(Kind.VMS.put(step.vm(), step.before().numbered(previous)));
             }
         }
-        // A volume that is made stays, also when the VMs are taken back.
+        // A new volume is kept even if the VMs are rolled back.
         volumes.used(i -> steps.get(i).place().host()).forEach((name, volume) -> {
             when.add(picture.unchanged(Kind.VOLUMES, name));
             then.add(Kind.VOLUMES.put(name, volume));

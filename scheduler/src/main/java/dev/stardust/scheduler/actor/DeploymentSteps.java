@@ -14,46 +14,46 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What is done when for a deployment that the registry has: a plain state machine. New VMs are started first, side by
- * side. If one cannot be, all new ones are removed again, and what was there has not been touched. Then come the VMs that
- * were there: all at once, or by an {@link Update} a few at a time, and back again if one fails.
+ * The state machine that orders the steps of a deploy. New VMs start first, in parallel. If one fails, all new VMs are
+ * removed and the existing VMs stay untouched. The existing VMs are changed next: all at once, or a few at a time in a
+ * rolling {@link Update}, which can roll back if a VM fails.
  */
 final class DeploymentSteps {
-    /** Failures that are told, and how much of each: all of it has to fit a message. */
+    /** Limits on the number and length of reported failures, so that the report fits in one message. */
     private static final int MOST_TOLD = 20;
 
     private static final int LONGEST_TOLD = 2_500;
 
-    /** Lines of progress that are kept for who follows: he asks ten times a second. */
+    /** Limits on the progress lines kept for clients, which poll ten times a second. */
     private static final int MOST_NEWS = 50;
 
     private static final int LONGEST_NEWS = 200;
 
-    /** What hosts are told. */
+    /** The kinds of request to a host. */
     enum Verb {
         /** Start a new VM. */
         START,
         /** Remove a new VM. */
         REMOVE,
-        /** Let a VM run as its spec says, whatever it does now. */
+        /** Make a VM run as its spec says, whatever its current state. */
         RUN_AS,
-        /** Let a VM end in good order. */
+        /** Shut a VM down gracefully. */
         STOP,
-        /** Let a VM run as it did before. */
+        /** Roll a VM back to its previous spec. */
         BACK
     }
 
-    /** Something that a host is told. */
+    /** A request to a host about one VM. */
     record Order(Verb verb, DeploymentPlan.Step step) {}
 
     private enum Phase {
         STARTING,
         REMOVING,
         CHANGING,
-        /** VMs that the file has no more are stopped once the others are well. */
+        /** VMs that are no longer in the file are stopped once the others are healthy. */
         STOPPING,
         GOING_BACK,
-        /** The registry is to forget the new VMs. */
+        /** The new VMs are being removed from the cluster state. */
         UNDOING,
         ENDED
     }
@@ -67,7 +67,7 @@ final class DeploymentSteps {
     private final Deque<String> news = new ArrayDeque<>();
     private final Update update;
 
-    /** VMs that stay as they are have no line, so they are not counted in those of the others. */
+    /** The total in progress lines. Unchanged VMs get no line, so they are not counted. */
     private final long toGetWell;
 
     private Phase phase = Phase.STARTING;
@@ -81,7 +81,7 @@ final class DeploymentSteps {
         this(steps, null);
     }
 
-    /** @param update null for all at once */
+    /** @param update the rolling update settings; null to change all VMs at once */
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
         this.steps = List.copyOf(steps);
         this.update = update;
@@ -91,15 +91,15 @@ final class DeploymentSteps {
                 .count();
     }
 
-    /** The first orders. */
+    /** Returns the first requests. */
     List<Order> begin() {
         return order(Map.of(VmChange.Kind.NEW, Verb.START));
     }
 
     /**
-     * Returns the first orders of a rollout that an earlier leader left.
+     * Returns the first requests of a rollout that an earlier leader left unfinished.
      *
-     * @param reached the VMs that it may have changed
+     * @param reached the VMs that the earlier leader may have changed
      * @param failure the VM and the reason for which it was rolling back, or null
      */
     List<Order> resume(List<DeploymentPlan.Step> reached, String failure) {
@@ -122,7 +122,7 @@ final class DeploymentSteps {
         return next();
     }
 
-    /** What follows from an answer; one that does not come in time is a failure, too. */
+    /** Takes a host's response and returns the next requests. A timeout counts as a failed response. */
     List<Order> answered(Order order, VmReply reply) {
         if (!pending.remove(order)) {
             return List.of();
@@ -152,7 +152,7 @@ final class DeploymentSteps {
         wentBack |= phase == Phase.GOING_BACK;
         if (halted && phase == Phase.ENDED && !update.rollback()) {
             hasHalted = true;
-            kept = "\nthe update is halted: VMs that it has not reached run as they did";
+            kept = "\nthe update is halted: the VMs that it has not reached are unchanged";
         }
         return switch (phase) {
             case REMOVING -> order(Map.of(VmChange.Kind.NEW, Verb.REMOVE));
@@ -204,13 +204,13 @@ final class DeploymentSteps {
     private void note(Order order) {
         String vm = order.step().vm();
         switch (order.verb()) {
-            case START -> note(vm + " starts");
-            case REMOVE -> note(vm + " is removed again");
-            case STOP -> note(vm + " is stopped, if it runs");
-            case BACK -> note(vm + " goes back");
+            case START -> note("starting " + vm);
+            case REMOVE -> note("removing the new VM " + vm);
+            case STOP -> note("stopping " + vm + " if it is running");
+            case BACK -> note("rolling back " + vm);
             case RUN_AS -> {
                 if (order.step().change().kind() == VmChange.Kind.RESTART) {
-                    note(vm + " is being changed");
+                    note("updating " + vm);
                 }
             }
         }
@@ -221,11 +221,11 @@ final class DeploymentSteps {
         if (!reply.ok()) {
             note(vm + " failed: " + reply.message());
         } else if (order.verb() == Verb.BACK) {
-            note(vm + " is back");
+            note(vm + " is rolled back");
         } else if (order.verb() == Verb.START
                 || (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART)) {
             well++;
-            note(vm + " is well (" + well + " of " + toGetWell + ")");
+            note(vm + " is healthy (" + well + " of " + toGetWell + ")");
         }
     }
 
@@ -243,12 +243,12 @@ final class DeploymentSteps {
         return line.length() > LONGEST_NEWS ? line.substring(0, LONGEST_NEWS) + "..." : line;
     }
 
-    /** The last things that an update has done, a line each; empty if all is done at once. */
+    /** Returns the latest progress lines of a rolling update; empty for any other deploy. */
     String news() {
         return String.join("\n", news);
     }
 
-    /** While {@link #undoing}, why in one line if it is an update that is rolled back; else empty. */
+    /** Returns the one-line reason for the rollback of a rolling update while {@link #undoing}; otherwise empty. */
     Optional<String> rolledBackFor() {
         String incomplete =
                 notRolledBack.isEmpty() ? "" : " (not rolled back: " + brief(String.join(", ", notRolledBack)) + ")";
@@ -270,12 +270,12 @@ final class DeploymentSteps {
         return hasHalted;
     }
 
-    /** Whether the registry is to forget the new VMs now. */
+    /** Whether the new VMs must now be removed from the cluster state. */
     boolean undoing() {
         return phase == Phase.UNDOING;
     }
 
-    /** The registry has forgotten them, unless it could not be told. */
+    /** Ends the deploy. {@code forgotten} says whether the new VMs were removed from the cluster state. */
     void undone(boolean forgotten) {
         phase = Phase.ENDED;
         kept = forgotten ? keptWords() : "";
@@ -283,49 +283,47 @@ final class DeploymentSteps {
 
     private String keptWords() {
         if (!notRolledBack.isEmpty()) {
-            return "\nthe rollback is incomplete: " + notRolledBack.size() + " of " + changed.size()
-                    + " changed VMs could not be started as they were before. 'stardust deployment inspect' shows the VMs"
-                    + " that are out of date; deploy the earlier file to update them";
+            return "\nthe rollback is incomplete: " + notRolledBack.size() + " of " + changed.size() + " changed VMs could not be started with their previous settings. 'stardust deployment" + " inspect' shows the VMs that are out of date; deploy the earlier file to update them";
         }
         if (!changed.isEmpty()) {
-            return "\nthe update was rolled back: " + changed.size() + " changed VMs were started as they were before";
+            return "\nthe update was rolled back: " + changed.size() + " changed VMs were started with their previous settings";
         }
         return steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)
-                ? "\nno VM was kept"
-                : "\nno new VM was kept, and those that were there are as they were";
+                ? "\nall new VMs were removed"
+                : "\nany new VMs were removed, and the existing VMs are unchanged";
     }
 
     boolean ended() {
         return phase == Phase.ENDED;
     }
 
-    /** How many VMs are as they should be. */
+    /** Returns the number of VMs that have reached their desired state. */
     int done() {
         return done;
     }
 
-    /** How many VMs there is something to do for. */
+    /** Returns the number of VMs that the deploy acts on. */
     int total() {
         return (int) steps.stream()
                 .filter(step -> step.change().kind() != VmChange.Kind.GONE)
                 .count();
     }
 
-    /** What kind of failure the first was, null if there was none. */
+    /** Returns the error code of the first failure, or null if nothing failed. */
     ErrorCode code() {
         if (failures.isEmpty()) {
             return null;
         }
         ErrorCode first = failures.get(0).code();
         boolean unnamed = first == null || first == ErrorCode.INTERNAL;
-        // A guest that does not get well is no fault of ours; and a way back has one code, whatever led to it.
+        // An unhealthy guest is not an internal error. A rollback always has the same code, whatever caused it.
         if (update != null && (unnamed || wentBack)) {
             return ErrorCode.REFUSED;
         }
         return unnamed ? ErrorCode.INTERNAL : first;
     }
 
-    /** What went wrong, a line for each VM. */
+    /** Returns the error message, with one line for each failed VM. */
     String message() {
         List<String> lines = new ArrayList<>();
         for (VmReply failure : failures.subList(0, Math.min(failures.size(), MOST_TOLD))) {

@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.actor;
 
 /**
- * A disk whose size differs from the size in the deployment file. The node that takes the request works these out, because a plan
- * cannot read manifests. Internal: not part of the supported API.
+ * A disk whose size differs from the size in the deployment file. The node that receives the deploy request computes
+ * these, because the planner cannot read disk manifests. Internal: not part of the supported API.
  *
  * @param from the manifest that an existing disk starts from
  * @param fromMib the size of that disk

@@ -22,7 +22,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** On the leader: carries out the {@link DrainPlan} of each host that is drained, a few VMs at a time. */
+/** Moves VMs off drained hosts, a few at a time, as each host's {@link DrainPlan} specifies. Runs on the leader. */
 final class Drains {
     private static final int AT_ONCE = 2;
     private static final long AGAIN_MS = 30_000;
@@ -33,7 +33,9 @@ final class Drains {
     private final BiConsumer<Attempt, String> move;
     private final Consumer<Attempt> relocate;
 
-    /** When each VM was last told to leave that place: one that fails lets the others go first. */
+    /**
+     * The time of the last attempt to move each VM from its placement. A VM whose move failed waits behind the others.
+     */
     private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
 
     Drains(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move, Consumer<Attempt> relocate) {
@@ -43,7 +45,7 @@ final class Drains {
         this.relocate = relocate;
     }
 
-    /** Returns at once. A host that does not answer is asked again the next time. */
+    /** Starts the next moves without blocking. A host that does not respond is queried again on the next call. */
     void tick() {
         Picture picture = catalog.now();
         for (String host : picture.all(Kind.DRAINS).keySet()) {
@@ -87,7 +89,7 @@ final class Drains {
             if (DrainPlan.isRelocatable(picture, views.get(step.vm()))) {
                 relocate.accept(attempt);
             } else {
-                move.accept(attempt, "since " + picture.hostName(host) + " is drained");
+                move.accept(attempt, "because " + picture.hostName(host) + " is drained");
             }
         }
     }

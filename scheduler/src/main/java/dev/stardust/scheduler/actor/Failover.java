@@ -10,9 +10,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Give the guarded VMs of dead hosts to others, which start them when they see it. */
+/**
+ * A scheduler request to reassign the failover-enabled VMs of dead hosts. Each new host starts its VMs when it sees the
+ * assignment in the cluster state.
+ */
 record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
-    /** Whether there is any to give. */
+    /** Whether any VM can fail over now. */
     static boolean isDue(Picture picture) {
         return picture.living().size() < picture.hosts().size()
                 && !picture.isGathering()
@@ -24,16 +27,16 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
     public WishPlan plan(Picture picture) {
         Change<List<FailoverPlan.Step>> change =
                 FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.now()), term);
-        // It waits for no deployment: what that does on a dead host is in vain.
+        // The plan locks no VMs, so that it does not wait for a deploy, which cannot succeed on a dead host anyway.
         return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
             change.answer().forEach(step -> logHandOver(events, picture, step));
             return CompletableFuture.completedStage(null);
         });
     }
 
-    /** Logs the event of a VM that was given to another host. */
+    /** Logs the event of a VM that was reassigned to another host. */
     static void logHandOver(EventLog events, Picture picture, FailoverPlan.Step step) {
         events.addForVm(
-                step.vm(), picture.idOf(step.vm()), "given to " + picture.hostName(step.to()) + ": " + step.words());
+                step.vm(), picture.idOf(step.vm()), "reassigned to " + picture.hostName(step.to()) + ": " + step.words());
     }
 }

@@ -9,7 +9,10 @@ import dev.stardust.vm.spec.Update;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** Whether a VM that an update has started is well: a plain state machine. Times are of any clock that never goes back. */
+/**
+ * Decides whether a VM that a rolling update started has become healthy or has failed. The caller supplies the VM's
+ * status and the time, from any monotonic clock.
+ */
 final class HealthGate {
     private static final long NOT_YET = Long.MAX_VALUE;
 
@@ -25,21 +28,21 @@ final class HealthGate {
     }
 
     /**
-     * The verdict; empty while there is none.
+     * Returns the result, or empty while it is undecided.
      *
-     * @param view null if its host says nothing of it
+     * @param view the VM's status; null if its host reports none
      */
     Optional<VmReply> sees(VmView view, long nowMs) {
         if (view != null
                 && (view.restarts() > 0 || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
-            return failed("it has ended" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
+            return failed("it exited" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
         }
         if (view != null && view.guest().health().equals("unhealthy")) {
-            return failed("its health check fails");
+            return failed("its health check is failing");
         }
         wellSinceMs = view != null && isWell(view) ? Math.min(wellSinceMs, nowMs) : NOT_YET;
         if (wellSinceMs == NOT_YET) {
-            return nowMs < deadlineMs ? Optional.empty() : failed("it is not well after " + update.deadlineS() + " s");
+            return nowMs < deadlineMs ? Optional.empty() : failed("it did not become healthy within " + update.deadlineS() + " s");
         }
         return nowMs - wellSinceMs < TimeUnit.SECONDS.toMillis(update.healthyS())
                 ? Optional.empty()

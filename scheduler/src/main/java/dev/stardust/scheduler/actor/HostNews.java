@@ -6,7 +6,7 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Notes as events which hosts have come and gone, while this node leads. */
+/** Logs an event when a host changes state, for example when it joins or dies. Only the leader logs these events. */
 final class HostNews {
     private final EventLog events;
     private Map<String, HostState> before;
@@ -20,7 +20,7 @@ final class HostNews {
         Map<String, HostState> now = new HashMap<>();
         picture.hosts().keySet().forEach(host -> now.put(host, picture.stateOf(host)));
         if (leads && !led) {
-            events.add("cluster", "", "this host leads");
+            events.add("cluster", "", "this node became the leader");
         }
         now.forEach((host, state) -> {
             if (leads && before != null && state != before.get(host)) {

@@ -15,7 +15,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Tells wishes to the scheduler that leads, wherever it is. */
+/** A client of the scheduler on the current leader. It submits requests and follows their progress. */
 public final class Leader {
     private static final Duration DECISION_TIMEOUT = Duration.ofSeconds(60);
     private static final int TRIES = 20;
@@ -24,19 +24,19 @@ public final class Leader {
     private static final Duration FOLLOW_EVERY = Duration.ofMillis(100);
     private static final int UNANSWERED_LIMIT = 5;
 
-    /** How long a follower waits for the next leader to resume stored work. */
+    /** How long a client waits for the next leader to resume a stored rollout. */
     private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(45);
 
-    /** A decision, and the host that made it. */
+    /** A decision, and the id of the host that made it. */
     public record Decision(String host, Decided decided) {}
 
     private final Supplier<Optional<String>> leader;
     private final Hosts hosts;
 
     /**
-     * Finds the leader anew for each wish.
+     * Creates a client that looks up the leader for each request.
      *
-     * @param leader id of the host that leads as far as this node knows
+     * @param leader returns the leader's host id, as far as this node knows it
      */
     public Leader(Supplier<Optional<String>> leader, Hosts hosts) {
         this.leader = leader;
@@ -44,8 +44,8 @@ public final class Leader {
     }
 
     /**
-     * Has something decided; what takes no longer than a request is done, too, when the stage completes. It fails with
-     * the reason when it is refused.
+     * Submits a request. The stage completes when a short request is done, or when a long one is accepted. It fails
+     * with the reason if the request is refused.
      */
     public CompletionStage<Decision> decide(String what, Function<ActorRef<Decided>, Scheduler.Command> wish) {
         return ask(what, wish, TRIES).thenApply(decision -> {
@@ -57,7 +57,10 @@ public final class Leader {
         });
     }
 
-    /** The leader may change under us: a scheduler that does not lead says so, and nothing has happened. */
+    /**
+     * Retries if the leader has changed. That is safe, because a scheduler that is not the leader rejects a request
+     * without acting on it.
+     */
     private CompletionStage<Decision> ask(String what, Function<ActorRef<Decided>, Scheduler.Command> wish, int tries) {
         String host = leader.get().orElse("");
         CompletionStage<Decision> asked = host.isEmpty()
@@ -70,21 +73,21 @@ public final class Leader {
             }
             if (tries <= 1) {
                 throw new ClusterException(
-                        ErrorCode.TIMEOUT, "the registry has no leader: is a majority of the voters up?");
+                        ErrorCode.TIMEOUT, "the cluster has no leader: check that a majority of the voters is running, with 'stardust" + " node ls'");
             }
             return Hosts.later(RETRY, () -> ask(what, wish, tries - 1));
         });
     }
 
-    /** Asks the host that decided it how far it is until it is over; fails with the reason if that was a failure. */
+    /** Polls the host that accepted a request until the work has finished. Fails with the reason if the work failed. */
     public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener) {
         return follow(decision, listener, () -> false);
     }
 
     /**
-     * Like the other, but follows the work to the next leader.
+     * Like {@link #follow(Decision, Consumer)}, but follows the work to the next leader.
      *
-     * @param stored whether the registry holds the work, so that the next leader will resume it
+     * @param stored whether the work is stored in the cluster state, so that the next leader will resume it
      */
     public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener, BooleanSupplier stored) {
         return follow(decision, listener, stored, 0, System.nanoTime());
@@ -92,13 +95,13 @@ public final class Leader {
 
     private CompletionStage<Void> follow(
             Decision decision, Consumer<Progress> listener, BooleanSupplier stored, int unanswered, long answeredNs) {
-        // A scheduler of an older version answers at once.
+        // Limits the polling rate, because an older scheduler responds immediately.
         CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
         return hosts.<Scheduler.Command, Progress>ask(
                         decision.host(),
                         Scheduler.NAME,
                         FOLLOW_TIMEOUT,
-                        "asking how far the deployment is",
+                        "polling the progress of the deploy",
                         told -> new Scheduler.Follow(decision.decided().id(), told))
                 .handle((progress, failure) -> {
                     if (failure != null || !progress.known()) {
@@ -117,15 +120,13 @@ public final class Leader {
                         if (waits) {
                             throw new ClusterException(
                                     ErrorCode.TIMEOUT,
-                                    "the leader is gone, and no other has resumed the deployment yet."
-                                            + " The next leader will: see 'stardust node ls' and 'stardust deployment ls'");
+                                    "the leader went down during the deploy. The next leader will resume the deploy, but has" + " not done so yet: see 'stardust node ls' and 'stardust deployment ls'");
                         }
                     }
                     if (failure != null || !progress.known()) {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,
-                                "the node that led the deployment is gone: 'stardust ps' shows what runs; deploy again for"
-                                        + " the rest");
+                                "the leader went down during the deploy: check which VMs are running with 'stardust ps'," + " then deploy again to finish");
                     }
                     if (progress.ended() && progress.code() != null) {
                         throw new ClusterException(progress.code(), progress.message());

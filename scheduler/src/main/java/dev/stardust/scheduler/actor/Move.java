@@ -29,26 +29,27 @@ import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Move a VM to another host while it runs. Room is kept for it there; the host that it leaves does the rest, and is whom to
- * ask how far that is.
+ * A scheduler request to live-migrate a VM. The scheduler reserves memory on the target host. The source host then runs
+ * the migration and reports its progress.
  *
- * @param attempt what to know the migration by
- * @param why words that follow "it was moved"; null if somebody asked for just that
- * @param terms null for the usual ones
+ * @param attempt identifies the migration
+ * @param why a phrase that gives the reason, such as "because node-1 is drained"; null if a user requested the
+ *     migration
+ * @param terms the migration options; null for the defaults
  */
 public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo)
         implements Wish, ClusterMessage {
-    /** What a migration may take to be written down; a booking whose migration never is ends by itself. */
+    /** The lifetime of a reservation. It expires if the migration is not recorded within this time. */
     static final long BOOKED_MS = 60_000;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
 
-    /** One on the usual terms. */
+    /** Creates a request with the default options. */
     public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) {
         this(attempt, why, null, replyTo);
     }
 
-    /** One that somebody asked for. */
+    /** Creates a user's request with the default options. */
     public Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) {
         this(attempt, null, replyTo);
     }
@@ -63,13 +64,13 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 .orElse(null);
         if (vm == null || target == null) {
             throw new ClusterException(
-                    ErrorCode.NOT_FOUND, "VM " + name + " or host " + attempt.target() + " is not there any more");
+                    ErrorCode.NOT_FOUND, "cannot migrate VM " + name + ": the VM or the target host " + attempt.target() + " no longer exists");
         }
         if (picture.goingTo(name).isPresent()
                 || !new Placement(attempt.source(), attempt.epoch())
                         .equals(picture.placements().get(name))) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "VM " + name + " is being migrated already: wait until that is over");
+                    ErrorCode.CONFLICT, "VM " + name + " is already being migrated: wait for that migration to finish");
         }
         picture.requireMovable(name);
         target.closed()
@@ -77,22 +78,20 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 .or(() -> target.forbidden(Demand.of(picture, vm, "")))
                 .ifPresent(obstacle -> {
                     throw new ClusterException(
-                            ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another");
+                            ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another target host");
                 });
         int needMib = picture.costMib(vm, target.id());
         if (target.freeMib() < needMib) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + target.name() + " has " + target.freeMib() + " MiB free, VM " + name + " needs "
-                            + needMib);
+                    "host " + target.name() + " has " + target.freeMib() + " MiB of memory free, but VM " + name + " needs " + needMib + " MiB: choose another target host");
         }
         List<Op> book = new ArrayList<>(book(name, new MoveEntry(attempt.id(), attempt.target(), null)));
         book.add(Kind.ARRIVALS.put(
                 name,
                 new ArrivalEntry(
                         attempt.epoch() + 1,
-                        "it was moved from " + picture.hostName(attempt.source()) + ", "
-                                + (why == null ? "as somebody asked" : why))));
+                        "it was migrated from " + picture.hostName(attempt.source()) + ", " + (why == null ? "at a user's request" : why))));
         return new WishPlan(
                 Set.of(name),
                 List.of(),
@@ -124,12 +123,12 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                         }));
     }
 
-    /** Undoes the plan of a migration that the source refused. */
+    /** Releases the reservation of a migration that the source refused, and restores the VM's placement reason. */
     private CompletionStage<Void> unbook(Catalog catalog, Optional<ArrivalEntry> arrival) {
         String vm = attempt.vm();
         Op restore = arrival.<Op>map(before -> Kind.ARRIVALS.put(vm, before)).orElse(Kind.ARRIVALS.delete(vm));
         return catalog.change(
-                "giving room back",
+                "releasing a memory reservation",
                 picture -> new Change<>(
                         List.of(picture.unchanged(Kind.PLACEMENTS, vm)),
                         picture.isAt(vm, attempt.source(), attempt.epoch())

@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
-/** The VMs of a deployment, or their changes, as compressed JSON. */
+/** Encodes the VMs of a deployment, or their changes, as compressed JSON. */
 final class Packed {
-    /** Far beyond what the registry takes in one transaction. */
+    /** A limit on the decompressed size, far above the size of a cluster state transaction. */
     private static final int MOST_BYTES = 16 << 20;
 
     private Packed() {}
@@ -28,7 +28,7 @@ final class Packed {
         return packed.toByteArray();
     }
 
-    /** Throws {@link IllegalArgumentException} when these are none, or far too many. */
+    /** Decodes a list of VMs. Throws {@link IllegalArgumentException} if the data is invalid or too large. */
     static List<VmEntry> open(byte[] packed) {
         return open(packed, VmEntry[].class);
     }
@@ -41,11 +41,11 @@ final class Packed {
         try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             byte[] json = in.readNBytes(MOST_BYTES);
             if (json.length == MOST_BYTES) {
-                throw new IllegalArgumentException("these are too many VMs for one deployment: split it");
+                throw new IllegalArgumentException("too many VMs for one deployment: split it into several deployments");
             }
             return List.of(Json.read(new String(json, StandardCharsets.UTF_8), type));
         } catch (IOException e) {
-            throw new IllegalArgumentException("no VMs: " + e.getMessage(), e);
+            throw new IllegalArgumentException("cannot decode the list of VMs: " + e.getMessage(), e);
         }
     }
 }

@@ -10,14 +10,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
-/** VMs that are to be removed once they have ended. */
+/** Finds the VMs that were started with {@code --rm} and have exited, so that the scheduler can remove them. */
 final class PassingVms {
     private PassingVms() {}
 
-    /** One that has ended, and when: another may have its name the next time. */
+    /** An exited VM. The exit time distinguishes it from a later VM of the same name. */
     record Ended(String vm, long sinceMs) {}
 
-    /** Those that have. A host that does not answer is asked again the next time. */
+    /** Returns the auto-removed VMs that have exited. Skips hosts that do not respond. */
     static CompletionStage<Set<Ended>> ended(Picture picture, HostDesk hosts) {
         Map<String, Set<String>> byHost = picture.vms().entrySet().stream()
                 .filter(vm -> Boolean.TRUE.equals(vm.getValue().passing()))

@@ -19,7 +19,10 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Why a VM is where it is, and what the cluster would do with it, in words. Pure. */
+/**
+ * Builds the texts of {@code stardust explain}: why a VM is on its host, and whether it would fail over or be
+ * rebalanced. Has no side effects.
+ */
 public record Reasons(Picture picture, String name) {
     private VmEntry vm() {
         return picture.vms().get(name);
@@ -29,39 +32,38 @@ public record Reasons(Picture picture, String name) {
         return picture.placed(name);
     }
 
-    /** Why it is on its host. */
+    /** Returns why the VM is on its host. */
     public String where() {
         return picture.arrival(name).orElseGet(() -> {
             Rules rules = vm().ruled();
             if (place().epoch() > 1) {
-                return "it was moved there";
+                return "it was moved to this host";
             }
             if (vm().host() != null && !vm().host().isEmpty()) {
-                return vm().spec().extras().folders().isEmpty() ? "that host was asked for" : "its folders are there";
+                return vm().spec().extras().folders().isEmpty() ? "this host was requested for it" : "its host directories are on this host";
             }
             List<String> why = new ArrayList<>();
-            vm().spec().extras().volumes().forEach(volume -> why.add("could have its volume " + volume.name()));
+            vm().spec().extras().volumes().forEach(volume -> why.add("could provide its volume " + volume.name()));
             if (!rules.require().isEmpty()) {
-                why.add("had the labels " + rules.require());
+                why.add("had the required labels " + rules.require());
             }
             if (!vm().group().isEmpty()) {
                 why.add("had the fewest VMs of " + vm().group());
             }
             if (!rules.prefer().isEmpty()) {
-                why.add("had the most of the labels " + rules.prefer());
+                why.add("matched the most preferred labels " + rules.prefer());
             }
-            String best = rules.with() != null ? "that of " + rules.with() + ", or else the emptiest" : "the emptiest";
-            return "its host was " + best + " of those that had room"
-                    + why.stream().map(one -> " and " + one).collect(Collectors.joining());
+            String best = rules.with() != null ? "the host of " + rules.with() + ", or else the least loaded," : "the least loaded";
+            return "its host was " + best + " of the hosts that had enough free memory" + why.stream().map(one -> " and " + one).collect(Collectors.joining());
         });
     }
 
-    /** What is wrong with its host, in words that follow those of {@link #where}; empty if nothing is. */
+    /** Returns a problem with the VM's host, as text to append to {@link #where}; empty if there is none. */
     public String trouble() {
-        return picture.full().contains(place().host()) ? "; that host's disk is full now" : "";
+        return picture.full().contains(place().host()) ? "; the host's disk is now full" : "";
     }
 
-    /** What becomes of it when its host dies, or why it waits since that has. */
+    /** Returns what happens to the VM if its host dies, or why it has not failed over from a dead host. */
     public String death(int voters, Instant now) {
         Optional<String> waits = FailoverPlan.of(picture, now).stream()
                 .filter(step -> step.vm().equals(name) && step.to().isEmpty())
@@ -71,39 +73,39 @@ public record Reasons(Picture picture, String name) {
                 .filter(guard -> guard.place().equals(place()))
                 .isPresent();
         return waits.or(() -> vm().boundBy())
-                .or(() -> Optional.of("it is not to run, or has only just started")
+                .or(() -> Optional.of("it is stopped, or has only just started")
                         .filter(why -> !guarded))
                 .or(() -> FailoverPlan.obstacle(picture, name, now))
                 .or(() -> Optional.of(
                                 voters < Fence.LEAST_VOTERS
-                                        ? "that takes " + Fence.LEAST_VOTERS + " hosts"
-                                        : "its node was stopped, or has only just started")
+                                        ? "failover needs at least " + Fence.LEAST_VOTERS + " hosts"
+                                        : "the node on its host was stopped, or has only just started")
                         .filter(why ->
                                 !picture.find(Kind.FENCED, place().host()).orElse(false)))
-                .or(() -> Optional.of("none can take it just now").filter(why -> !hasHeir()))
-                .map(why -> "no other host starts it: " + why)
-                .orElse("another host starts it, from " + FailoverPlan.source(picture, vm()));
+                .or(() -> Optional.of("no other host can take it right now").filter(why -> !hasHeir()))
+                .map(why -> "it does not fail over: " + why)
+                .orElse("it restarts on another host, from " + FailoverPlan.source(picture, vm()));
     }
 
-    /** Whether it is moved for balance. */
+    /** Returns whether rebalancing may migrate the VM. */
     public String balance() {
         Optional<String> target = picture.goingTo(name);
         if (target.isPresent()) {
-            return "it is on its way to " + picture.hostName(target.get());
+            return "it is migrating to " + picture.hostName(target.get());
         }
         return Balance.fixedBy(picture, vm())
-                .or(() -> Optional.of("'cluster set rebalance' is off")
+                .or(() -> Optional.of("the cluster setting 'rebalance' is off")
                         .filter(why -> !ClusterSetting.REBALANCE.isOn(picture)))
-                .map(why -> "it stays: " + why)
-                .orElse("it may be moved while it runs: see 'stardust rebalance --dry-run'");
+                .map(why -> "it stays on its host: " + why)
+                .orElse("it may be live-migrated: see 'stardust rebalance --dry-run'");
     }
 
-    /** Of each other host, by its name, whether it could take it. */
+    /** Returns, by host name, whether each other host could take the VM. */
     public Map<String, String> hosts() {
         Demand demand = demand();
         Map<String, String> all = new TreeMap<>();
         others().forEach(host -> all.put(
-                host.name(), host.obstacle(demand).orElse("has room: " + Math.round(100 * host.load()) + " % full")));
+                host.name(), host.obstacle(demand).orElse("can take it: " + Math.round(100 * host.load()) + " % of its memory is reserved")));
         return all;
     }
 

@@ -16,19 +16,22 @@ import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** On the leader: has VMs moved for balance, two at a time, while no others move. */
+/**
+ * Rebalances the cluster automatically by migrating up to two VMs at a time. Runs on the leader, and only while no
+ * other VM is migrating.
+ */
 final class Rebalancer {
     private static final Logger LOG = LoggerFactory.getLogger(Rebalancer.class);
     private static final int AT_ONCE = 2;
 
-    /** Looks that find nothing to move are at most so far apart. */
+    /** The longest pause after a check that finds nothing to migrate. */
     private static final long LONGEST_REST_MS = 60_000;
 
     private final Catalog catalog;
     private final Balance balance;
     private final BiConsumer<Attempt, String> move;
 
-    /** When each VM was last told to move: one that fails lets the others go first. */
+    /** The time of the last attempt to migrate each VM. A VM whose migration failed waits behind the others. */
     private final Map<String, Long> triedMs = new ConcurrentHashMap<>();
 
     private volatile long restsUntilMs;
@@ -39,7 +42,7 @@ final class Rebalancer {
         this.move = move;
     }
 
-    /** Returns at once. */
+    /** Starts the next migrations without blocking. */
     void tick() {
         Picture picture = catalog.now();
         long nowMs = nowMs();
@@ -64,11 +67,11 @@ final class Rebalancer {
                                         step.from(),
                                         step.to(),
                                         picture.placed(step.vm()).epoch()),
-                                "for balance: " + step.why());
+                                "to rebalance the cluster: " + step.why());
                     }
                 })
                 .exceptionally(failure -> {
-                    LOG.warn("no VMs are moved for balance", failure);
+                    LOG.warn("automatic rebalancing failed", failure);
                     return null;
                 });
     }

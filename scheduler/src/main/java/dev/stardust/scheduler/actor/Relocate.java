@@ -36,8 +36,9 @@ import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Moves a stopped VM with its disks off a drained host, and has the target start it. The booking reserves memory on the target and keeps
- * the source from starting the VM. It is renewed until the copy is complete.
+ * A scheduler request to move a stopped VM with its disks off a drained host, and to start it on the target. A
+ * reservation holds memory on the target and keeps the source from starting the VM. It is renewed until the copy is
+ * complete.
  *
  * @param resize returns an entry whose disks have the sizes of its revision
  */
@@ -58,7 +59,7 @@ record Relocate(
         String vm = attempt.vm();
         if (!picture.isAt(vm, attempt.source(), attempt.epoch())
                 || picture.goingTo(vm).isPresent()) {
-            throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is moving already, or was removed");
+            throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is already being moved, or was removed");
         }
         if (picture.find(Kind.DRAINS, attempt.source()).isEmpty()) {
             throw new ClusterException(ErrorCode.CONFLICT, "the host of VM " + vm + " is no longer drained");
@@ -71,7 +72,8 @@ record Relocate(
             throw new ClusterException(
                     ErrorCode.REFUSED, "host " + picture.hostName(attempt.target()) + " can no longer take VM " + vm);
         }
-        // Only while it is drained is the source sure to read the booking from the leader before it starts the VM.
+        // The source must still be drained: only then does it read the reservation from the leader before it starts the
+        // VM.
         List<Compare> when =
                 List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.DRAINS, attempt.source()));
         return new WishPlan(
@@ -94,7 +96,7 @@ record Relocate(
                         .thenCompose(saved -> stoppedSince(picture, hosts).thenCompose(still -> {
                             if (!still.equals(since)) {
                                 throw new ClusterException(
-                                        ErrorCode.CONFLICT, "it was started during the copy of its disks");
+                                        ErrorCode.CONFLICT, "it was started while its disks were being copied");
                             }
                             return catalog.change("moving VM " + attempt.vm(), now -> commit(now, saved));
                         })))
@@ -111,7 +113,7 @@ record Relocate(
         return hosts.look(attempt.source(), attempt.vm()).thenApply(view -> view.filter(
                         seen -> DrainPlan.isRelocatable(picture, seen))
                 .map(VmView::sinceMs)
-                .orElseThrow(() -> new ClusterException(ErrorCode.CONFLICT, "it no longer waits for a restart")));
+                .orElseThrow(() -> new ClusterException(ErrorCode.CONFLICT, "it is no longer waiting for a restart")));
     }
 
     private boolean isBooked(Picture now) {
@@ -122,7 +124,7 @@ record Relocate(
         String vm = attempt.vm();
         if (!isBooked(now) || !now.isAt(vm, attempt.source(), attempt.epoch())) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "its reservation expired or was cancelled during the copy of its disks");
+                    ErrorCode.CONFLICT, "its reservation expired or was cancelled while its disks were being copied");
         }
         if (!now.living().contains(attempt.target())) {
             throw new ClusterException(ErrorCode.REFUSED, "host " + now.hostName(attempt.target()) + " is down");
@@ -132,14 +134,17 @@ record Relocate(
                 now.placed(vm),
                 attempt.target(),
                 FailoverPlan.onSavedDisks(now.vms().get(vm), saved),
-                "it was stopped on the drained host " + now.hostName(attempt.source()) + ", and moved with its disks");
+                "it was moved with its disks from the drained host " + now.hostName(attempt.source()) + ", where it was not running");
         List<Compare> when = Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.BOOKINGS)
                 .map(kind -> now.unchanged(kind, vm))
                 .toList();
         return new Change<>(when, FailoverPlan.handOver(now, step), step);
     }
 
-    /** Writes nothing if the booking is no longer this attempt's: the move was cancelled, and another may have started. */
+    /**
+     * Writes nothing if the reservation no longer belongs to this attempt: the move was cancelled, and another may have
+     * started.
+     */
     private Change<Void> whileBooked(Picture now, List<Op> ops) {
         return new Change<>(
                 List.of(now.unchanged(Kind.BOOKINGS, attempt.vm()), now.unchanged(Kind.DRAINS, attempt.source())),
@@ -151,20 +156,22 @@ record Relocate(
         CompletableFuture.delayedExecutor(Move.BOOKED_MS / 3, TimeUnit.MILLISECONDS)
                 .execute(() -> {
                     if (!moved.isDone()) {
-                        // A renewal that fails is repeated before the booking expires.
+                        // A failed renewal is retried before the reservation expires.
                         catalog.change("renewing the reservation of VM " + attempt.vm(), this::renewal);
                         renewUntil(moved, catalog);
                     }
                 });
     }
 
-    /** After {@code node ready} the booking is left to expire, so that a slow copy does not delay the VM's restart. */
+    /**
+     * After {@code node ready} the reservation is left to expire, so that a slow copy does not delay the VM's restart.
+     */
     Change<Void> renewal(Picture now) {
         boolean drained = now.find(Kind.DRAINS, attempt.source()).isPresent();
         return whileBooked(now, drained ? Move.book(attempt.vm(), booking()) : List.of());
     }
 
-    /** Releases the booking, and records the cause for {@code drain} to report. */
+    /** Releases the reservation, and records the cause for {@code drain} to report. */
     Change<Void> failure(Picture now, String cause) {
         Set<String> onHost = now.placements().entrySet().stream()
                 .filter(placed -> placed.getValue().host().equals(attempt.source()))
@@ -180,7 +187,7 @@ record Relocate(
 
     private CompletionStage<Void> fail(Catalog catalog, String vmId, Throwable failure) {
         String cause = Causes.text(failure);
-        events.addForVm(attempt.vm(), vmId, "was not moved off its drained host: " + cause);
+        events.addForVm(attempt.vm(), vmId, "could not be moved off its drained host: " + cause);
         return catalog.change("cancelling the move of VM " + attempt.vm(), now -> failure(now, cause))
                 .thenCompose(done -> CompletableFuture.failedStage(failure));
     }

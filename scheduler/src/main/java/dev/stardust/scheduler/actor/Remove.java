@@ -25,18 +25,19 @@ import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Remove a VM. Its host lets go of it first; what a dead host still has it discards when it comes back.
+ * A scheduler request to remove a VM, first from its host and then from the cluster state. A dead host discards its
+ * copy of the VM when it returns.
  *
- * @param force whether one that runs is to go, too, and one whose host is dead
+ * @param force whether to remove the VM even if it is running or its host is dead
  */
 public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration LOOK_EVERY = Duration.ofMillis(100);
 
-    /** What a guest may take to write its volumes; a little more than it has when its command ended. */
+    /** How long a guest may take to flush its volumes. This is slightly longer than it gets after its command exits. */
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(12);
 
-    /** What a command may take to end in such a guest: it is its volumes that count. */
+    /** The grace period for the guest's command. It is short, because only the volumes matter. */
     private static final int PATIENCE_S = 3;
 
     private static final StopCause REMOVAL = new StopCause(StopCause.Kind.REQUEST, "it is being removed");
@@ -49,7 +50,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
             picture.requireAlive(vm);
         }
         boolean alive = picture.stateOf(place.host()) == HostState.ALIVE;
-        // It is no bar to other wishes: a VM that takes long to start can be given up.
+        // The plan locks no VMs, so that a VM can be removed while its start hangs.
         return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     CompletionStage<Void> gone =
@@ -67,7 +68,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                             && (runs || view.filter(v -> v.in(VmState.STARTING)).isPresent())) {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,
-                                "VM " + vm + " is running: stop it first, or 'stardust rm --force " + vm + "'");
+                                "cannot remove VM " + vm + ": it is running. Stop it first, or run 'stardust rm --force " + vm + "'");
                     }
                     if (writes && view.filter(v -> v.in(VmState.STOPPING)).isPresent()) {
                         Duration patience =
@@ -88,7 +89,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                 });
     }
 
-    /** A guest that runs has time before to write what is to stay in its volumes; one without an agent ends at once. */
+    /** Shuts a running guest down, so that it flushes its volumes. A guest without a guest agent stops immediately. */
     private CompletionStage<Void> letWrite(HostDesk hosts, String host) {
         long endNs = System.nanoTime() + WRITE_LIMIT.toNanos();
         return hosts.tell(
@@ -112,16 +113,16 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     private CompletionStage<Void> forget(Catalog catalog, Placement place, VmEntry entry) {
         return catalog.change("removing VM " + vm, picture -> {
             if (!place.equals(picture.placements().get(vm))) {
-                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " was moved meanwhile: try again");
+                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " moved to another host during the removal: try again");
             }
-            // Somebody else may have removed the VM meanwhile, and created another of its name.
+            // Another request may have removed the VM meanwhile and created a new VM of the same name.
             boolean same = picture.vms().get(vm).spec().isSameVm(entry.spec());
             return new Change<>(
                     List.of(picture.unchanged(Kind.PLACEMENTS, vm)), same ? forgetting(vm) : List.of(), null);
         });
     }
 
-    /** Deletes all that the registry has of a VM. */
+    /** Returns the operations that delete a VM from the cluster state. */
     static List<Op> forgetting(String vm) {
         return Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.MIGRATIONS, Kind.BOOKINGS, Kind.GUARDS, Kind.ARRIVALS)
                 .map(kind -> kind.delete(vm))

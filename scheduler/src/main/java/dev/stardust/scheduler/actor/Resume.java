@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** A request to continue a stored rollout that no leader is working on. */
+/** A scheduler request to continue a deploy that an earlier leader left unfinished. */
 record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
     @Override
     public String newId() {
@@ -24,7 +24,7 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
     public WishPlan plan(Picture picture) {
         RolloutEntry entry = picture.find(Kind.ROLLOUTS, deployment)
                 .filter(stored -> stored.active() && stored.id().equals(id))
-                .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "the rollout has ended"));
+                .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "the deploy has already finished"));
         Rollout rollout = Rollout.resumed(picture, deployment, entry);
         if (rollout.isObsolete(picture)) {
             return new WishPlan(
@@ -32,11 +32,11 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                     List.of(),
                     rollout.finish(picture),
                     (catalog, hosts, progress) -> CompletableFuture.failedStage(
-                            new ClusterException(ErrorCode.CONFLICT, deployment + " was deployed again or removed")));
+                            new ClusterException(ErrorCode.CONFLICT, "cannot resume the deploy: " + deployment + " was deployed again or removed")));
         }
         return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
-                    events.add("deployment", deployment, entry.note() + " is resumed by the leader");
+                    events.add("deployment", deployment, "the leader is resuming the interrupted " + entry.note());
                     return new Deployment(catalog, hosts, rollout, progress)
                             .run()
                             .whenComplete((done, failure) -> {

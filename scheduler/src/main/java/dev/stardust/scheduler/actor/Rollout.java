@@ -28,14 +28,15 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The registry transactions of a deploy after it was planned. A stored rollout writes each step down before a host acts on it, so the
- * next leader can continue it or roll it back. Pure: {@link Deployment} commits the transactions.
+ * Builds the cluster state transactions of a deploy after it was planned. A stored rollout records each step before a
+ * host acts on it, so the next leader can continue it or roll it back. Has no side effects: {@link Deployment} commits
+ * the transactions.
  */
 final class Rollout {
     /** The number of revisions that a deployment keeps. */
     private static final int REVISIONS = 10;
 
-    /** The most VMs and bytes that fit one transaction of the registry, with a margin for the rollout's own entry. */
+    /** The most VMs and bytes that fit in one transaction, with a margin for the rollout's own entry. */
     private static final int MOST_STEPS = 2_000;
 
     private static final int MOST_BYTES = 950_000;
@@ -51,7 +52,7 @@ final class Rollout {
     /** Whether one transaction cannot write all VMs. Such a rollout is not stored, and writes unchanged VMs one by one. */
     private final boolean large;
 
-    /** How far an earlier leader came with each VM; null unless the rollout is resumed. */
+    /** The stage that each VM reached under an earlier leader; null unless the rollout is resumed. */
     private final Map<String, Stage> found;
 
     /** @param storable false for a single VM, and while older nodes run that would not resume the rollout */
@@ -75,7 +76,10 @@ final class Rollout {
         this.found = found;
     }
 
-    /** Reads a rollout that an earlier leader left. Without a rolling update no earlier entries are stored, so it can only go forward. */
+    /**
+     * Reads a rollout that an earlier leader left unfinished. Only a rolling update stores the previous entries, so any
+     * other rollout cannot be rolled back.
+     */
     static Rollout resumed(Picture picture, String deployment, RolloutEntry entry) {
         List<Step> steps = new ArrayList<>();
         Map<String, Stage> found = new HashMap<>();
@@ -144,7 +148,7 @@ final class Rollout {
         return isResumed() && found.get(step.vm()) == Stage.HEALTHY;
     }
 
-    /** Whether the registry no longer holds this rollout, because its deployment was removed. */
+    /** Whether the cluster state no longer holds this rollout, because its deployment was removed. */
     boolean isCancelled(Picture now) {
         return stored
                 && now.find(Kind.ROLLOUTS, deployment)
@@ -183,7 +187,7 @@ final class Rollout {
         return Kind.ROLLOUT_STEPS.put(deployment + "/" + step.vm(), new RolloutEntry.Step(stage, other));
     }
 
-    /** Writes a deferred VM's new entry, unless an earlier leader has. */
+    /** Writes a deferred VM's new entry, unless an earlier leader has written it. */
     Change<Void> putForward(Picture now, Step step) {
         if (!isDeferred(step) || (isResumed() && found.get(step.vm()) != Stage.WAITING)) {
             return change(now, step, List.of());
@@ -198,7 +202,10 @@ final class Rollout {
         return change(now, step, ops);
     }
 
-    /** Adapts a planned entry to the VM's present one: since the plan, the VM may have got a snapshot, or failed over from one. */
+    /**
+     * Adapts a planned entry to the VM's current entry. Since the plan, the VM may have been snapshotted, or failed
+     * over from a snapshot.
+     */
     private static VmEntry keepingState(Step step, VmEntry planned, VmEntry there) {
         VmEntry made = planned.asMade();
         if (step.change().kind() != VmChange.Kind.RESTART) {
@@ -210,7 +217,7 @@ final class Rollout {
                 : planned;
     }
 
-    /** Records that the VM's host has taken the VM's entry. */
+    /** Records that the VM's host has accepted the new entry. */
     Change<Void> confirm(Picture now, Step step) {
         return change(
                 now,
@@ -238,7 +245,7 @@ final class Rollout {
     }
 
     /**
-     * Writes the VM's earlier entry, on whichever host the VM is by now.
+     * Restores the VM's previous entry, on whichever host the VM is now.
      *
      * @param sent whether the VM's host may have received the change
      */
@@ -247,7 +254,7 @@ final class Rollout {
         if (there == null) {
             return change(now, step, List.of());
         }
-        // A host also takes the new entry when it boots the VM for another reason.
+        // A host also applies the new entry when it boots the VM for another reason.
         boolean booted = step.change().kind() == VmChange.Kind.RESTART
                 && !isDeferred(step)
                 && !there.awaitsHost()
@@ -272,7 +279,7 @@ final class Rollout {
             ops.addAll(Step.writing(there, earlier));
         }
         if (stored && restarts && !sent && isDeferred(step)) {
-            // Otherwise the next leader would take the earlier entry for the new one, and report the VM as updated.
+            // Otherwise the next leader would mistake the previous entry for the new one, and report the VM as updated.
             ops.add(record(step, Stage.WAITING, step.entry()));
         }
         return change(now, step, ops);
@@ -297,7 +304,7 @@ final class Rollout {
                 null);
     }
 
-    /** Removes the rollout from the registry. */
+    /** Removes the rollout from the cluster state. */
     Change<Void> finish(Picture now) {
         List<Op> ops = forgetSteps(now);
         if (stored || now.find(Kind.ROLLOUTS, deployment).isPresent()) {
@@ -326,7 +333,7 @@ final class Rollout {
         return new Change<>(List.of(), ops, null);
     }
 
-    /** Forgets the new VMs and the new revision, and ends the rollout. */
+    /** Deletes the new VMs and the new revision, and finishes the rollout. */
     Change<Void> undo(Picture now) {
         List<Op> ops = new ArrayList<>(finish(now).then());
         for (Step step : steps) {
@@ -348,7 +355,10 @@ final class Rollout {
         return new Change<>(List.of(), ops, null);
     }
 
-    /** Like {@link #undo}, but the history keeps the attempt. Its revision holds the earlier file, because the last file is the wanted one. */
+    /**
+     * Like {@link #undo}, but records the attempt in the history. The new revision holds the previous file, because the
+     * latest revision is always the desired state.
+     */
     Change<Void> rollBack(Picture now, String why) {
         Revision good = Revision.all(now, deployment).get(entry.previous());
         if (good == null) {
@@ -382,7 +392,7 @@ final class Rollout {
         return large && entry.previous() > 0 ? steps : List.of();
     }
 
-    /** Gives a VM that runs the earlier revision the number under which the rollback repeats that revision. */
+    /** Gives a VM that runs the previous revision the number of the rollback's copy of that revision. */
     Change<Void> renumber(Picture now, Step step) {
         return change(
                 now,

@@ -40,11 +40,11 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * What the cluster does: the one on the registry's leader takes wishes, decides them one after the other, so that no two
- * give away the same room, and sees them through side by side. Known as {@code /user/scheduler}.
+ * The cluster scheduler, an actor at {@code /user/scheduler}. The instance on the leader plans requests such as deploys
+ * and migrations one at a time, so that no two reserve the same memory. It then executes the plans in parallel.
  */
 public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
-    /** The name under which a node spawns it. */
+    /** The actor's name. */
     public static final String NAME = "scheduler";
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
@@ -53,24 +53,24 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private static final Duration WATCH_EVERY = Duration.ofMillis(250);
     private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
-    /** Wishes of which it is known what became of them. */
+    /** The number of requests whose results are kept. */
     private static final int REMEMBERED = 200;
 
-    /** What it can be told. */
+    /** A message to the scheduler. */
     public interface Command {}
 
     /**
-     * What was decided.
+     * The scheduler's response to a request.
      *
-     * @param code why it was refused, null when it is being done, or is done
-     * @param message the reason, for the user
-     * @param elsewhere whether this node does not lead: ask the leader
-     * @param id what to {@link Follow} it by
-     * @param changes what is done to each VM
+     * @param code the error code; null if the request is in progress or done
+     * @param message the reason for the error, for the user
+     * @param elsewhere true if this node is not the leader, so the request must be sent to the leader
+     * @param id the id to use in {@link Follow}
+     * @param changes the change to each VM
      */
     public record Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes)
             implements ClusterMessage {
-        private static final Decided ELSEWHERE = new Decided(null, "not the leader", true, "", List.of());
+        private static final Decided ELSEWHERE = new Decided(null, "this node is not the leader", true, "", List.of());
 
         public Decided {
             changes = List.copyOf(changes);
@@ -81,17 +81,17 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
     }
 
-    /** How far is that? */
+    /** Asks for the progress of a request. */
     public record Follow(String id, ActorRef<Progress> replyTo) implements Command, ClusterMessage {}
 
     /**
-     * How far it is.
+     * The progress of a request.
      *
-     * @param known whether this node knows of it; it does not when it was restarted meanwhile
-     * @param done how many VMs are as they should be
-     * @param total how many there are
-     * @param code what kind of failure, null when there is none
-     * @param message what went wrong, for the user
+     * @param known whether this node knows the request; false after a restart
+     * @param done the number of VMs that have reached their desired state
+     * @param total the number of VMs in the request
+     * @param code the error code, or null if nothing failed
+     * @param message the error message, for the user
      */
     public record Progress(boolean known, boolean ended, int done, int total, ErrorCode code, String message)
             implements ClusterMessage {
@@ -99,7 +99,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             return soFar(done, total, "");
         }
 
-        /** Unless it has failed, its message is what was done last, a line each. */
+        /** Returns the progress of a running request. Its message holds the latest progress lines. */
         static Progress soFar(int done, int total, String news) {
             return new Progress(true, false, done, total, null, news);
         }
@@ -137,21 +137,21 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final HostNews news;
     private final EventLog events;
 
-    /** The last picture by which no VM had to be given to another host. */
+    /** The last cluster state in which no VM needed a failover. */
     private Picture watched;
 
     private final Deque<Wish> queue = new ArrayDeque<>();
     private final Map<String, Progress> known = new LinkedHashMap<>();
 
-    /** The VMs of each wish that is being seen through. */
+    /** The VMs locked by each running request. */
     private final Map<String, Set<String>> busy = new HashMap<>();
 
-    /** Who hears of an end as soon as it comes, or else how far it is. */
+    /** Progress polls that are held until their request finishes or a short timeout expires. */
     private final Set<Follow> followers = new HashSet<>();
 
     private boolean deciding;
 
-    /** VMs that were over when it was last looked at them, and are to go. */
+    /** The auto-removed VMs that had exited at the previous check. */
     private Set<PassingVms.Ended> over = Set.of();
 
     private Scheduler(
@@ -174,12 +174,12 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         rebalancer = new Rebalancer(catalog, this.hosts, move);
     }
 
-    /** A scheduler. */
+    /** Creates a scheduler. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts) {
         return create(catalog, hosts, EventLog.inMemory());
     }
 
-    /** One that notes what it decides unasked. */
+    /** Creates a scheduler that logs its automatic decisions as events. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts, EventLog events) {
         return create(catalog, hosts, events, CompletableFuture::completedStage);
     }
@@ -223,7 +223,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return decideNext();
     }
 
-    /** One at a time: each decision sees what the one before it took. */
+    /** Plans one request at a time, so that each plan sees the reservations of the previous one. */
     private Behavior<Command> decideNext() {
         if (!deciding && !queue.isEmpty()) {
             deciding = true;
@@ -243,7 +243,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.change("deciding", picture -> {
             OptionalLong term = catalog.leaderTerm();
             if (!decides()) {
-                throw new IllegalStateException("not the leader");
+                throw new IllegalStateException("this node is not the leader");
             }
             WishPlan plan = wish.plan(picture, id);
             plan.vms().stream()
@@ -252,14 +252,13 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                     .ifPresent(vm -> {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,
-                                "VM " + vm
-                                        + " is being deployed, or others of its file are: wait until that is over, and try again");
+                                "VM " + vm + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish," + " and try again");
                     });
             return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
         });
     }
 
-    /** A stored rollout holds its VMs also before this leader has resumed it. */
+    /** A stored rollout locks its VMs even before this leader has resumed it. */
     private static boolean isRollingOut(Picture picture, String vm) {
         return picture.find(Kind.VMS, vm)
                 .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
@@ -268,7 +267,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private Behavior<Command> onResumeRollouts(ResumeRollouts m) {
-        // A request that is being decided may have stored its rollout already, and is not yet busy.
+        // A request that is being planned may have stored its rollout already, without being listed as busy yet.
         if (deciding || catalog.leaderTerm().isEmpty() || catalog.now().isGathering()) {
             return this;
         }
@@ -283,7 +282,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 }
             });
         } catch (ClusterException e) {
-            getContext().getLog().debug("rollouts are not resumed", e);
+            getContext().getLog().debug("cannot check for deploys to resume", e);
         }
         return decideNext();
     }
@@ -296,8 +295,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return this;
     }
 
-    /** A failover goes before all that waits. */
-    @SuppressWarnings("ReferenceEquality") // Each change makes another picture.
+    /** Checks for dead hosts. A failover goes to the front of the queue. */
+    @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
     private Behavior<Command> onWatch(Watch m) {
         Picture picture = catalog.now();
         OptionalLong term = catalog.leaderTerm();
@@ -312,7 +311,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 return decideNext();
             }
         } catch (ClusterException e) {
-            getContext().getLog().debug("dead hosts are not looked after", e);
+            getContext().getLog().debug("cannot check for VMs that need a failover", e);
         }
         watched = picture;
         return this;
@@ -331,7 +330,10 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return this;
     }
 
-    /** Whoever started such a VM removes it when all was told of its end: it is only done for those who are gone. */
+    /**
+     * Removes VMs that had exited at two checks in a row. The client normally removes such a VM after reading its
+     * output, so this only covers clients that have disconnected.
+     */
     private Behavior<Command> onEnded(Ended ended) {
         ended.vms().stream()
                 .filter(over::contains)
@@ -358,7 +360,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             events.addForVm(
                     move.attempt().vm(),
                     catalog.now().idOf(move.attempt().vm()),
-                    "moves to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
+                    "migrating to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
         }
         busy.put(m.id(), m.plan().vms());
         note(m.id(), Progress.soFar(0, m.plan().changes().size()));
@@ -385,7 +387,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         busy.remove(planned.id());
         if (planned.wish().isLong()) {
             if (Deployment.isHandedOver(over.failure())) {
-                known.remove(planned.id()); // Its followers then ask the next leader.
+                known.remove(planned.id()); // Its clients then ask the next leader.
             } else {
                 note(planned.id(), known.get(planned.id()).ended(over.failure()));
             }

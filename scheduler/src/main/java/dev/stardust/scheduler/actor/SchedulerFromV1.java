@@ -14,7 +14,10 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
-/** One deployment that an older node asks for, {@link SchedulerV1}: put to this node's scheduler, and answered when it is over. */
+/**
+ * Adapts a deploy request from an older node ({@link SchedulerV1}) to the current protocol. It forwards the request to
+ * the local scheduler and replies when the deploy has finished.
+ */
 final class SchedulerFromV1 extends AbstractBehavior<SchedulerFromV1.Command> {
     private static final Duration DECIDED_WITHIN = Duration.ofSeconds(60);
     private static final Duration TOLD_WITHIN = Duration.ofSeconds(5);
@@ -52,7 +55,7 @@ final class SchedulerFromV1 extends AbstractBehavior<SchedulerFromV1.Command> {
                 .build();
     }
 
-    /** Who asks there does not expect that VMs that run are changed. */
+    /** Refuses existing VMs, because a version 1 client does not expect a deploy to change them. */
     private Behavior<Command> begin(Picture picture) {
         List<String> there = deploy.vms().stream()
                 .map(vm -> vm.spec().name())
@@ -61,8 +64,7 @@ final class SchedulerFromV1 extends AbstractBehavior<SchedulerFromV1.Command> {
         if (!there.isEmpty() && !deploy.deployment().isEmpty()) {
             return answer(
                     ErrorCode.CONFLICT,
-                    "there are VMs already that it names (" + String.join(", ", there)
-                            + "): choose other names, or deploy it at a host that is upgraded, which changes them");
+                    "these VMs already exist: " + String.join(", ", there) + ". Choose other names, or deploy through an upgraded node, which can update existing VMs");
         }
         getContext()
                 .ask(

@@ -7,13 +7,13 @@ import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * What nodes that speak {@link dev.stardust.cluster.protocol.WireVersion} 1 say to and hear from the scheduler that leads:
- * one question, which is answered once all is over.
+ * The scheduler messages of nodes with {@link dev.stardust.cluster.protocol.WireVersion} 1: a single deploy request,
+ * which is answered when the deploy has finished.
  */
 public final class SchedulerV1 {
     private SchedulerV1() {}
 
-    /** Start these VMs, all or none; none of them may be there. */
+    /** Requests that these VMs start, all or none. None of them may exist yet. */
     public record Deploy(String deployment, List<VmEntry> vms, ActorRef<Deployed> replyTo)
             implements Scheduler.Command, ClusterMessage {
         public Deploy {
@@ -22,11 +22,11 @@ public final class SchedulerV1 {
     }
 
     /**
-     * What became of it.
+     * The result of a deploy.
      *
-     * @param code what kind of failure, null when every VM runs
-     * @param message what happened, for the user
-     * @param elsewhere whether that node does not lead: ask the leader
+     * @param code the error code; null if every VM is running
+     * @param message the outcome, for the user
+     * @param elsewhere true if the receiving node is not the leader, so the request must be sent to the leader
      */
     public record Deployed(ErrorCode code, String message, boolean elsewhere) implements ClusterMessage {}
 }

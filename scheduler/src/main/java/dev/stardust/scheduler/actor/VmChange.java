@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * What a deployment does to a VM, as users are told before it is done.
+ * The change that a deploy makes to one VM, as shown to users in the plan.
  *
  * @param vm the VM's name
- * @param host id of the host that it is or will be on
- * @param differences what is new of it, in the words of deployment files
- * @param freshDisk whether it loses what it wrote to its disks
- * @param olderImage whether it keeps a disk whose image the file means no longer
+ * @param host the id of its current or planned host
+ * @param differences the changed fields, named as in the deployment file
+ * @param freshDisk whether the VM loses the data written to its disks
+ * @param olderImage whether the VM keeps a disk created from a different image than the file now resolves to
  */
 public record VmChange(
         String vm, String host, Kind kind, List<String> differences, boolean freshDisk, boolean olderImage) {
@@ -18,22 +18,22 @@ public record VmChange(
         differences = List.copyOf(differences);
     }
 
-    /** Of a VM whose disks are no matter. */
+    /** Returns a change that does not affect the VM's disks. */
     static VmChange of(String vm, String host, Kind kind) {
         return new VmChange(vm, host, kind, List.of(), false, false);
     }
 
-    /** What is done. */
+    /** The kinds of change. */
     public enum Kind {
-        /** It is made. */
+        /** The VM is created. */
         NEW,
-        /** Nothing, unless it is at rest: then it is started. */
+        /** The VM is unchanged. It is started if it is not running. */
         SAME,
-        /** It is ended, and started as the file has it now. */
+        /** The VM is stopped, and started with the settings in the file. */
         RESTART,
-        /** The file has it no more: it is left as it is. */
+        /** The VM is no longer in the file, and is left as it is. */
         GONE,
-        /** The file has it no more: it is stopped, and keeps its disks. */
+        /** The VM is no longer in the file, and is stopped. It keeps its disks. */
         STOP;
 
         /** The name that users see. */

@@ -21,9 +21,12 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** Compares each VM of a deployment file with the VM that the cluster runs. Pure. */
+/**
+ * Compares each VM of a deployment file with the existing VM of that name, and decides whether to create, restart or
+ * keep it. Has no side effects.
+ */
 final class VmSteps {
-    /** The wire version from which on a host makes something else of a VM that it has. */
+    /** The first wire version in which a host can change an existing VM. */
     private static final int CHANGES_VMS = 2;
 
     private final Picture picture;
@@ -43,7 +46,7 @@ final class VmSteps {
         if (last == null) {
             keptByScale = vm -> !options.scaled().isEmpty();
         } else {
-            // A surplus VM that is wanted again may have missed revisions.
+            // A VM that was scaled away and is now needed again may have missed revisions.
             Predicate<String> wasWanted = last.getValue().vmNames();
             keptByScale = vm -> wasWanted.test(vm.spec().name()) || vm.boots(last.getKey()) == last.getKey();
         }
@@ -54,7 +57,7 @@ final class VmSteps {
         return keptByScale.test(vm);
     }
 
-    /** What is to be done for a VM of the file; a new one has no place yet. */
+    /** Returns the step for a VM of the file. A new VM has no placement yet. */
     Step of(VmEntry wanted) {
         String name = wanted.spec().name();
         VmEntry before = picture.vms().get(name);
@@ -68,9 +71,7 @@ final class VmSteps {
         if (!ours || place == null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "there is a VM " + name + " already"
-                            + (before.deployment().isEmpty() ? "" : ", of the deployment " + before.deployment())
-                            + ": remove it by 'stardust rm " + name + "' or choose another name");
+                    "VM " + name + " already exists" + (before.deployment().isEmpty() ? "" : " in deployment " + before.deployment()) + ": remove it with 'stardust rm " + name + "', or choose another name");
         }
         if (isKeptByScale(before)) {
             return new Step(
@@ -81,7 +82,7 @@ final class VmSteps {
         }
         requireItsFolders(wanted, before, place);
         boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);
-        // What went back to a snapshot has other disks than its image's, and keeps them.
+        // A VM that was restored from a snapshot keeps its disks, although they differ from its image.
         boolean renewed = options.update() != null
                 && options.update().freshDisks()
                 && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
@@ -94,7 +95,8 @@ final class VmSteps {
     }
 
     /**
-     * A deploy by an older version made a restored VM forget its image. Only the snapshot still shows that the disk's origin is no image.
+     * Older versions dropped a restored VM's image when they deployed it. Only the snapshot still shows that the disk's
+     * origin is not an image.
      */
     private boolean isOnSnapshotOfOlderVersion(VmEntry vm) {
         Set<String> origins = vm.asMade().spec().disks().stream()
@@ -126,7 +128,7 @@ final class VmSteps {
             return same(before, (restored ? target.restoredAs(before.spec()) : target).at(before.at()), place, older);
         }
         VmEntry next = restored ? target.restoredAs(SpecChange.reconfigured(grown, target.spec())) : target;
-        // The VM keeps its disks, so it does not descend from the snapshot that the file's base names by now.
+        // The VM keeps its disks, so it does not descend from the snapshot that the file's base now names.
         return changed(before, next.at(null), place, List.copyOf(differences), false, older);
     }
 
@@ -140,8 +142,7 @@ final class VmSteps {
         if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "a disk of VM " + name + " is to be read-only, which would hide what the VM wrote to it: leave it"
-                            + " writable, or begin with the image's again by '--fresh-disk " + name + "'");
+                    "cannot make a disk of VM " + name + " read-only: that would hide the data that the VM wrote to it. Leave the disk writable, or" + " reset it to its image with '--fresh-disk " + name + "'");
         }
         for (int i = 0; i < before.spec().disks().size(); i++) {
             resize(before.spec(), wanted.spec(), i)
@@ -185,20 +186,21 @@ final class VmSteps {
                 .findFirst();
     }
 
-    /** Saved memory goes on only over volumes of its moment. */
+    /** Refuses to overwrite an existing volume. Saved memory can resume only with the volume contents saved with it. */
     private void requireNewVolumes(VmEntry wanted) {
         for (VolumeMount volume : wanted.spec().extras().volumes()) {
             if (overwrites(volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "VM " + wanted.spec().name() + " would begin with a volume " + volume.name()
-                                + " of its own, and there is one already: choose another name for the VM, or remove that by"
-                                + " 'stardust volume rm " + volume.name() + "'");
+                        "cannot create VM " + wanted.spec().name() + ": it needs its own copy of volume " + volume.name() + ", but a volume of that name already exists. Choose another name for the VM, or run" + " 'stardust volume rm " + volume.name() + "'");
             }
         }
     }
 
-    /** A fresh disk leaves volumes as they are; a snapshot's memory fits them no more, so the VM boots. */
+    /**
+     * A disk reset keeps the volumes. The snapshot's memory then no longer matches them, so the VM boots instead of
+     * resuming.
+     */
     private VmEntry keepingVolumes(VmEntry wanted) {
         List<VolumeMount> all = wanted.spec().extras().volumes();
         List<VolumeMount> kept = all.stream()
@@ -207,7 +209,10 @@ final class VmSteps {
         return kept.equals(all) ? wanted : wanted.with(wanted.spec().booting().withVolumes(kept));
     }
 
-    /** Only what a VM writes to is kept before it goes back; and a snapshot from a file may name any volume. */
+    /**
+     * Refuses to overwrite a volume that the VM does not write to now. Only its writable volumes are saved before a
+     * restore, and an imported snapshot may name any volume.
+     */
     private void requireOwnVolumes(VmEntry wanted, VmEntry before) {
         for (VolumeMount volume : wanted.spec().extras().volumes()) {
             boolean own = before.spec().extras().volumes().stream()
@@ -215,8 +220,7 @@ final class VmSteps {
             if (!own && overwrites(volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "VM " + wanted.spec().name() + " would overwrite the volume " + volume.name()
-                                + ", which it does not write to now: start a copy by 'stardust clone SNAPSHOT' instead");
+                        "cannot restore VM " + wanted.spec().name() + ": that would overwrite volume " + volume.name() + ", which the VM does not currently write to. Start a copy with 'stardust clone SNAPSHOT'" + " instead");
             }
         }
     }
@@ -227,7 +231,7 @@ final class VmSteps {
                 && picture.volumes().containsKey(volume.name());
     }
 
-    /** A folder is that of the host that was meant; a VM stays on its own. */
+    /** Refuses host directories on another host, because a deploy does not move an existing VM. */
     private void requireItsFolders(VmEntry wanted, VmEntry before, Placement place) {
         var folders = wanted.spec().extras().folders();
         String host = picture.hostName(place.host());
@@ -236,8 +240,7 @@ final class VmSteps {
                 && !wanted.host().equals(host)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + wanted.spec().name() + " is on " + host + ", and the folders that it is to have are on "
-                            + wanted.host() + ": deploy by the node on " + host + ", or remove the VM first");
+                    "VM " + wanted.spec().name() + " is on " + host + ", but its new host directories are on " + wanted.host() + ": deploy through the node on " + host + ", or remove the VM first");
         }
     }
 
@@ -261,21 +264,17 @@ final class VmSteps {
         if (before.asMade().spec().base() != null && !boots && !freshDisk) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + name
-                            + " was started from the memory of a base, which fits nothing but what it was made of ("
-                            + String.join(", ", differences)
-                            + " would change): give it a fresh disk by '--fresh-disk " + name + "'");
+                    "cannot change " + String.join(", ", differences) + " of VM " + name + ": it was started from the saved memory of a base, which only works with the original" + " settings. Reset the VM with '--fresh-disk " + name + "'");
         }
         if (picture.goingTo(name).isPresent()) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "VM " + name + " is being moved: deploy again once that is over");
+                    ErrorCode.CONFLICT, "VM " + name + " is being migrated: deploy again when the migration has finished");
         }
         HostEntry host = picture.hosts().get(place.host());
         if (host != null && host.speaks() < CHANGES_VMS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + name + " would change (" + String.join(", ", differences) + "), which host " + host.name()
-                            + " cannot do: it runs an older Stardust; upgrade that host first");
+                    "cannot change VM " + name + " (" + String.join(", ", differences) + "): its host " + host.name() + " runs an older Stardust. Upgrade that host first");
         }
         return new Step(
                 new VmChange(name, place.host(), VmChange.Kind.RESTART, differences, freshDisk, older),

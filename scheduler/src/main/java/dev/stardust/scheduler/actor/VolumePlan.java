@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 
-/** The volumes of a deployment's VMs. Pure. */
+/**
+ * Plans the volumes of a deploy: checks their sizes, and determines which volumes are created on which hosts. Has no
+ * side effects.
+ */
 final class VolumePlan {
     private final Picture picture;
     private final Map<String, VolumeEntry> there;
@@ -20,10 +23,11 @@ final class VolumePlan {
     private final List<VmEntry> vms = new ArrayList<>();
 
     /**
-     * Plans.
+     * Plans the volumes of the {@code wanted} VMs.
      *
-     * @param back whether the VMs go back to what they were: volumes may have grown since, and those that go back too are as large as then
-     * @throws ClusterException CONFLICT when a VM wants another size than a volume has
+     * @param back whether the VMs are being restored. Volumes may have grown since the snapshot; those that are
+     *     also restored get their earlier size.
+     * @throws ClusterException CONFLICT if a VM specifies a different size than its volume has
      */
     VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
         this.picture = picture;
@@ -49,9 +53,7 @@ final class VolumePlan {
             } else if (has != wanted && !back) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "VM " + vm.spec().name() + " wants volume " + volume.name() + " with " + wanted
-                                + " MiB, but that has " + has + ": leave its size out"
-                                + (wanted > has ? ", or enlarge it by 'stardust volume resize'" : ""));
+                        "VM " + vm.spec().name() + " specifies " + wanted + " MiB for volume " + volume.name() + ", but the volume has " + has + " MiB: omit the size" + (wanted > has ? ", or enlarge the volume with 'stardust volume resize'" : ""));
             }
         }
     }
@@ -63,13 +65,12 @@ final class VolumePlan {
                 .ifPresent(vm -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "volume " + volume + " is being migrated with VM " + vm + ": wait until that is over");
+                            "volume " + volume + " is being migrated with VM " + vm + ": wait for the migration to finish");
                 });
         if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "volume " + volume + " has not got its content yet: if its copy broke off, 'stardust volume reset "
-                            + volume + "' tries again");
+                    "volume " + volume + " is not ready: its data has not been copied yet. If the copy was interrupted, retry it" + " with 'stardust volume reset " + volume + "'");
         }
     }
 
@@ -80,8 +81,7 @@ final class VolumePlan {
                 .ifPresent(other -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "volume " + volume.name() + " would shrink back to " + volume.sizeMib() + " MiB, and VM "
-                                    + other + " has it too: remove that VM first");
+                            "the restore would shrink volume " + volume.name() + " to " + volume.sizeMib() + " MiB, but VM " + other + " also uses it: remove that VM first");
                 });
     }
 
@@ -93,7 +93,7 @@ final class VolumePlan {
         return vm.with(vm.spec().withVolumes(sized));
     }
 
-    /** A volume that was created as replicated stays so, whatever the VM that writes to it asks for. */
+    /** A volume that was created as replicated stays replicated, whatever the VM that writes to it specifies. */
     private VolumeMount withDurability(VolumeMount mount) {
         VolumeEntry volume = there.get(mount.name());
         return volume == null || volume.replicated() == null || mount.readOnly()
@@ -106,15 +106,15 @@ final class VolumePlan {
         return sizesMib.getOrDefault(volume, VolumeMount.DEFAULT_SIZE_MIB);
     }
 
-    /** The VMs, whose volumes say how large they are. */
+    /** Returns the VMs with the size of each volume filled in. */
     List<VmEntry> vms() {
         return vms;
     }
 
     /**
-     * The volumes of the VMs as they are, or are to be made.
+     * Returns the existing and new volumes of the VMs.
      *
-     * @param hostOf gives the id of the host that the VM of that index goes to
+     * @param hostOf returns the id of the host for the VM at an index
      */
     Map<String, VolumeEntry> used(IntFunction<String> hostOf) {
         Map<String, VolumeEntry> used = new TreeMap<>();

@@ -19,17 +19,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
-/** Removes volumes that no VM has. */
+/** Removes unused volumes from their host and from the cluster state. */
 public final class VolumeRemoval {
     private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(50);
 
     private VolumeRemoval() {}
 
-    /** The host deletes it first: of one that is half removed nothing is left, and it is named until all of it is gone. */
+    /**
+     * Removes a volume. The host deletes the data first, so an interrupted removal leaves the volume listed and no data
+     * is orphaned.
+     */
     public static CompletionStage<String> remove(Catalog catalog, HostDesk hosts, String name) {
         return catalog.current().thenCompose(picture -> {
             VolumeEntry volume = requireUnused(picture, name);
-            // A deployment that uses it writes it again, and so keeps its entry.
+            // A deploy that uses the volume rewrites its entry, and the entry is then kept.
             Compare unchanged = picture.unchanged(Kind.VOLUMES, name);
             return hosts.<VmReply>ask(
                             volume.host(),
@@ -47,7 +50,7 @@ public final class VolumeRemoval {
         return catalog.change("removing volume " + name, picture -> {
             if (!unchanged.equals(picture.unchanged(Kind.VOLUMES, name))) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "volume " + name + " was emptied, and has a VM again meanwhile");
+                        ErrorCode.CONFLICT, "the data of volume " + name + " was deleted, but a VM started to use the volume in the meantime, so it still exists");
             }
             return new Change<>(List.of(unchanged), forgetting(picture, name), name);
         });
@@ -66,14 +69,12 @@ public final class VolumeRemoval {
         if (!users.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "volume " + name + " is of these VMs: " + String.join(", ", users) + "; remove them first");
+                    "cannot remove volume " + name + ": it is used by " + String.join(", ", users) + ". Remove those VMs first");
         }
         if (picture.stateOf(volume.host()) != HostState.ALIVE) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "volume " + name + " is on host " + picture.hostName(volume.host())
-                            + ", which " + picture.stateOf(volume.host()).words()
-                            + ": it can be removed once that is back");
+                    "cannot remove volume " + name + ": its host " + picture.hostName(volume.host()) + " " + picture.stateOf(volume.host()).words() + ". Try again when the host is back");
         }
         return volume;
     }

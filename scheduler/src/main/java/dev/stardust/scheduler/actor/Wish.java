@@ -4,28 +4,35 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.UUID;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Something that somebody wants of the cluster. The scheduler that leads decides them one after the other. */
+/**
+ * A request to the scheduler, such as a deploy, a migration or a removal. The leader plans these requests one at a
+ * time.
+ */
 interface Wish extends Scheduler.Command {
     ActorRef<Scheduler.Decided> replyTo();
 
     /**
-     * What it comes to as things are. Pure, and asked again if they change at that moment.
+     * Plans the request for a cluster state. Must have no side effects, because it is called again if the state changes
+     * before the commit.
      *
-     * @throws dev.stardust.cluster.protocol.ClusterException that says why it cannot be
+     * @throws dev.stardust.cluster.protocol.ClusterException with the reason if the request is refused
      */
     WishPlan plan(Picture picture);
 
-    /** Like {@link #plan(Picture)}, for a request that stores the id by which it is followed. */
+    /** Like {@link #plan(Picture)}, for a request that stores its id in the cluster state. */
     default WishPlan plan(Picture picture, String id) {
         return plan(picture);
     }
 
-    /** Returns the id by which it will be followed. */
+    /** Returns the id under which clients follow the request. */
     default String newId() {
         return UUID.randomUUID().toString();
     }
 
-    /** Whether it is answered as soon as it is decided, and then followed; else when it is done. */
+    /**
+     * Whether the response is sent as soon as the request is planned, so that the client polls for progress. Otherwise
+     * it is sent when the work is done.
+     */
     default boolean isLong() {
         return false;
     }

@@ -11,33 +11,36 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
 /**
- * What a wish comes to.
+ * The plan for a scheduler request: a cluster state transaction, and the work that follows it.
  *
- * @param vms the VMs that nothing else is to be done to meanwhile
- * @param changes what is done to each VM, for the user
- * @param change what the registry is to say first
- * @param work what is done then
+ * @param vms the VMs to lock against other requests until the work is done
+ * @param changes the change to each VM, for the user
+ * @param change the transaction to commit first
+ * @param work the work to do after the commit
  */
 record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work) {
-    /** What the registry is to say first, if the leader of that term still leads. */
+    /** Returns the transaction, with the condition that the Raft term is still {@code term}. */
     Change<WishPlan> inTerm(long term) {
         List<Compare> when = new ArrayList<>(change.when());
         when.add(new Compare.InTerm(term));
         return new Change<>(when, change.then(), this);
     }
 
-    /** The same while a leader of an older version leaves it to others to decide. */
+    /**
+     * Returns the transaction without a term condition. Used under an older leader, when each node plans its own
+     * requests.
+     */
     Change<WishPlan> inAnyTerm() {
         return new Change<>(change.when(), change.then(), this);
     }
 
-    /** What is done about a wish once the registry has it. */
+    /** The work that follows a plan's commit. */
     interface Work {
         /**
-         * Does it.
+         * Runs the work.
          *
-         * @param progress may be told how far it is, again and again
-         * @return fails with a {@link dev.stardust.cluster.protocol.ClusterException} for the user
+         * @param progress receives progress updates
+         * @return a stage that fails with a {@link dev.stardust.cluster.protocol.ClusterException} for the user
          */
         CompletionStage<Void> run(Catalog catalog, HostDesk hosts, Consumer<Scheduler.Progress> progress);
     }

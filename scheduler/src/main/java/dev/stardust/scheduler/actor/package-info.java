@@ -1,2 +1,5 @@
-/** Whatever is wanted of the cluster, decided by its leader one wish after the other, and seen through. */
+/**
+ * The cluster scheduler. The leader plans deploys, migrations, removals, drains and failovers one at a time, and then
+ * executes them.
+ */
 package dev.stardust.scheduler.actor;

@@ -29,14 +29,20 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Leads collections: when somebody asks, and on the leader a while after something was removed. */
+/**
+ * Coordinates garbage collection of unused chunks across all hosts. A collection runs on request, and automatically on
+ * the leader some time after a removal.
+ */
 public final class Collector implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Collector.class);
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
     private static final long LOOK_MS = 1_000;
     private static final long ASK_AGAIN_MS = 100;
 
-    /** Imports and the like may take long; one that hangs must not keep space from being freed unnoticed. */
+    /**
+     * How long a collection waits for running work such as imports. The limit makes work that hangs show up as an
+     * error.
+     */
     private static final long SETTLE_LIMIT_NS = TimeUnit.HOURS.toNanos(2);
 
     private final Catalog catalog;
@@ -45,12 +51,12 @@ public final class Collector implements AutoCloseable {
     private final Registry.Watch watch;
     private final ScheduledExecutorService thread = Daemons.one("collector");
 
-    /** A new leader does not know what was removed before. */
+    /** Initially true, because a new leader does not know what was removed earlier. */
     private volatile boolean removed = true;
 
     private long quietSinceNs = System.nanoTime();
 
-    /** Begins to watch. */
+    /** Starts watching the cluster state for removals. */
     public Collector(Registry registry, Catalog catalog, Hosts hosts, EventLog events) {
         this.catalog = catalog;
         this.hosts = hosts;
@@ -62,10 +68,10 @@ public final class Collector implements AutoCloseable {
                             ? written.entry().key()
                             : null;
             if (key != null && Roots.mayNameChunks(key)) {
-                removed = true; // Also what is written may take another's place.
+                removed = true; // A write may also replace an entry that referenced chunks.
             }
         });
-        Daemons.every(thread, LOOK_MS, "the collection", this::look);
+        Daemons.every(thread, LOOK_MS, "garbage collection", this::look);
     }
 
     private void look() {
@@ -83,8 +89,8 @@ public final class Collector implements AutoCloseable {
         } catch (RuntimeException e) {
             removed = true;
             if (!thread.isShutdown()) {
-                LOG.info("no space was given back: {}", Causes.text(e));
-                events.add("cluster", "", "no space was given back: " + Causes.text(e));
+                LOG.info("garbage collection failed: {}", Causes.text(e));
+                events.add("cluster", "", "garbage collection failed: " + Causes.text(e));
             }
         } finally {
             quietSinceNs = System.nanoTime();
@@ -92,10 +98,10 @@ public final class Collector implements AutoCloseable {
     }
 
     /**
-     * Frees what nothing needs; blocks.
+     * Frees all unreferenced chunks, and blocks until that is done.
      *
-     * @param graceMs what is used during so long stays in any case
-     * @return bytes by the names of hosts
+     * @param graceMs how long to wait first; chunks that are used during this time are kept
+     * @return the freed bytes by host name
      */
     public Map<String, Long> collect(long graceMs) {
         Picture picture = catalog.current().toCompletableFuture().join();
@@ -105,7 +111,7 @@ public final class Collector implements AutoCloseable {
             Map<String, Long> freed = round.run(graceMs);
             long bytes = freed.values().stream().mapToLong(Long::longValue).sum();
             if (bytes > 0) {
-                events.add("cluster", "", "gave back " + (bytes >> 20) + " MiB that nothing needed");
+                events.add("cluster", "", "garbage collection freed " + (bytes >> 20) + " MiB");
             }
             return freed;
         } finally {
@@ -113,19 +119,18 @@ public final class Collector implements AutoCloseable {
         }
     }
 
-    /** Refuses a collection while a host cannot take part: only its own node knows what a host's VMs lie on. */
+    /** Refuses a collection unless every host can take part. Only a host's own node knows which chunks its VMs use. */
     public static void requireAll(Picture picture) {
         picture.hosts().forEach((host, entry) -> {
             if (!picture.living().contains(host)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + entry.name() + " " + picture.stateOf(host).words()
-                                + ", and may need any chunk: start it or 'stardust node rm' it first");
+                        "host " + entry.name() + " " + picture.stateOf(host).words() + ", and garbage collection needs all hosts: start it, or remove it with 'stardust node rm " + entry.name() + "'");
             }
             if (entry.level() != HostEntry.LEVEL) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + entry.name() + " runs another version of Stardust: end the upgrade first");
+                        "host " + entry.name() + " runs a different version of Stardust: finish the upgrade first");
             }
         });
     }
@@ -142,7 +147,8 @@ public final class Collector implements AutoCloseable {
         Map<String, Long> run(long graceMs) {
             Set<String> all = picture.hosts().keySet();
             all.forEach(host -> step(host, Verb.BEGIN, 0, List.of()));
-            // Only now: work that began on one host before another had begun may have found chunks there unnoticed.
+            // Only after BEGIN on all hosts: earlier work on one host may have found chunks on another host that did
+            // not record the use.
             all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
             sleep(graceMs);
             long endNs = System.nanoTime() + SETTLE_LIMIT_NS;
@@ -151,8 +157,7 @@ public final class Collector implements AutoCloseable {
                     if (System.nanoTime() - endNs > 0) {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,
-                                "host " + picture.hostName(host)
-                                        + " has been busy with an import or the like for hours");
+                                "host " + picture.hostName(host) + " has been busy with an import or similar work for hours, which blocks garbage collection");
                     }
                     sleep(ASK_AGAIN_MS);
                 }
@@ -168,7 +173,7 @@ public final class Collector implements AutoCloseable {
                 }
                 step(host, Verb.MARK, 0, List.of());
             }
-            // No host frees anything while another may still read the manifests that it holds.
+            // No host may free chunks while another host can still read manifests from it.
             all.forEach(host -> awaited(host, Verb.MARK));
             all.forEach(host -> step(host, Verb.FREE, 0, List.of()));
             Map<String, Long> freed = new TreeMap<>();
@@ -211,7 +216,7 @@ public final class Collector implements AutoCloseable {
                     host,
                     HostCollection.NAME,
                     STEP_TIMEOUT,
-                    "giving space back",
+                    "collecting garbage",
                     told -> new Step(id, verb, from, roots, told));
         }
     }
@@ -221,7 +226,7 @@ public final class Collector implements AutoCloseable {
             Thread.sleep(ms);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ClusterException(ErrorCode.REFUSED, "the node ends");
+            throw new ClusterException(ErrorCode.REFUSED, "the node is shutting down");
         }
     }
 

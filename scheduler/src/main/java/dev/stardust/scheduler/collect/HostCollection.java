@@ -23,47 +23,50 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** A host's part in collections, step by step as {@link Collector} asks. Known as {@code /user/collection}. */
+/**
+ * Executes one host's part of a mark-and-sweep garbage collection of chunks, one step at a time as {@link Collector}
+ * requests. Its actor is {@code /user/collection}.
+ */
 public final class HostCollection implements AutoCloseable {
-    /** The name under which a node spawns it. */
+    /** The actor's name. */
     public static final String NAME = "collection";
 
-    /** So many roots fit a message. */
+    /** The number of roots that fit in one message. */
     static final int PAGE = 2_000;
 
-    /** What is done. */
+    /** The steps of a collection, in order. */
     public enum Verb {
-        /** From now on all stays that is put, asked for or named. */
+        /** From now on, keep every chunk that is written, requested or referenced. */
         BEGIN,
-        /** Work that goes on now is waited for. */
+        /** Record the work that is running now, in order to wait for it. */
         HOLD,
-        /** Done once that has ended. */
+        /** Report whether that work has finished. */
         SETTLE,
-        /** Tells what only this host knows to be needed. */
+        /** Report the roots that only this host knows. */
         TELL,
-        /** Takes what others have told. */
+        /** Accept the roots that all hosts reported. */
         KEEP,
-        /** Marks all that is needed; is asked again until it is done. */
+        /** Mark all reachable chunks. Repeated until the host reports that it is done. */
         MARK,
-        /** Frees the rest; likewise. */
+        /** Free the unmarked chunks. Repeated until the host reports that it is done. */
         FREE,
-        /** It is over, or given up. */
+        /** Finish or cancel the collection. */
         END
     }
 
     /**
-     * Do that.
+     * A request to execute one step.
      *
-     * @param id of the collection
-     * @param from number of the first root to tell
+     * @param id the id of the collection
+     * @param from the index of the first root to report
      */
     public record Step(String id, Verb verb, int from, List<String> roots, ActorRef<Answer> replyTo)
             implements ClusterMessage {}
 
     /**
-     * What came of it.
+     * The result of a step.
      *
-     * @param error empty if nothing went wrong
+     * @param error the error message; empty on success
      */
     public record Answer(boolean done, List<String> roots, long freedBytes, String error) implements ClusterMessage {
         static Answer of(boolean done) {
@@ -77,7 +80,7 @@ public final class HostCollection implements AutoCloseable {
     private final ExecutorService thread = Daemons.one("collection");
     private final ExecutorService freeing = Daemons.one("collection-free");
 
-    /** Of the thread alone. */
+    /** Accessed only by {@code thread}. */
     private Run run;
 
     private final class Run {
@@ -85,7 +88,10 @@ public final class HostCollection implements AutoCloseable {
         private final Marking marking = chunks.store().mark();
         private final Roots local = new Roots();
 
-        /** With all that was named at any time since it began: what was read then may be named again. Guarded by this. */
+        /**
+         * Includes every root referenced since the collection began, because a root that was read then may be written
+         * again. Guarded by this.
+         */
         private final Roots all = new Roots();
 
         private final Registry.Watch watch = registry.watch(events -> events.forEach(this::hear));
@@ -99,12 +105,13 @@ public final class HostCollection implements AutoCloseable {
 
         private synchronized void hear(WatchEvent event) {
             try {
-                // Each batch of a volume's copy is put anew, and a later entry names all that are needed.
+                // Skip volume replicas: each batch writes its chunks again, and a later entry references all that are
+                // needed.
                 if (event instanceof WatchEvent.Written written
                         && !written.entry().key().startsWith(Kind.REPLICAS.key(""))) {
                     all.add(written.entry());
                 } else if (event instanceof WatchEvent.Resync) {
-                    spoiled = "it has missed changes of the registry: try again";
+                    spoiled = "its node missed changes to the cluster state during garbage collection: try again";
                 }
             } catch (ClusterException e) {
                 spoiled = e.getMessage();
@@ -149,14 +156,14 @@ public final class HostCollection implements AutoCloseable {
         }
     }
 
-    /** @param data the node's data folder */
+    /** @param data the node's data directory */
     public HostCollection(Registry registry, ChunkNode chunks, Path data) {
         this.registry = registry;
         this.chunks = chunks;
         this.data = data;
     }
 
-    /** The actor that serves it. */
+    /** Returns the actor that executes the steps. */
     public Behavior<Step> behavior() {
         return Behaviors.receiveMessage(step -> {
             thread.execute(() -> step.replyTo().tell(answer(step)));
@@ -167,7 +174,7 @@ public final class HostCollection implements AutoCloseable {
     private Answer answer(Step step) {
         try {
             if (step.verb() != Verb.BEGIN && (run == null || !run.id.equals(step.id()))) {
-                throw new IOException("its node was restarted, or another collection has begun: try again");
+                throw new IOException("its node was restarted, or another garbage collection has started: try again");
             }
             return take(step);
         } catch (IOException | RuntimeException e) {

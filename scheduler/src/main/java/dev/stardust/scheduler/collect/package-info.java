@@ -1,2 +1,2 @@
-/** Gives back, on all hosts, the space of chunks that nothing needs. */
+/** Cluster-wide garbage collection, which frees the chunks that nothing references. */
 package dev.stardust.scheduler.collect;

@@ -15,13 +15,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Decides whether a VM of a deployment boots a newer spec than its host has, and records that in the registry. */
+/** Decides whether a VM of a deployment boots a newer spec than its host has, and records that in the cluster state. */
 final class BootPlan {
     private static final long LEADER_TIMEOUT_S = 10;
 
     private BootPlan() {}
 
-    /** The node's own view may lag behind a deploy, so it only decides whether to ask the leader. Without a leader the VM boots as it is. */
+    /**
+     * Returns the newer spec to boot, if any. The local cluster state may lag behind a deploy, so it only decides
+     * whether to ask the leader. Without a leader the VM boots unchanged.
+     */
     static CompletionStage<Optional<ResolvedSpec>> newerSpec(
             Catalog catalog, EventLog events, String host, VmRecord vm) {
         return CompletableFuture.completedStage(catalog.now())
@@ -34,8 +37,8 @@ final class BootPlan {
                         return CompletableFuture.completedStage(Optional.<ResolvedSpec>empty());
                     }
                     events.addForVm(
-                            vm.name(), vm.spec().id(), "boots the current revision of deployment " + next.deployment());
-                    // If the write fails, the VM boots all the same, and shows as out of date until the next deploy.
+                            vm.name(), vm.spec().id(), "booting the current revision of deployment " + next.deployment());
+                    // If the write fails, the VM still boots, and shows as out of date until the next deploy.
                     return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
                             .handle((done, failure) -> Optional.of(next.spec().booting()));
                 })

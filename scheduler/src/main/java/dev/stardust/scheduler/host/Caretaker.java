@@ -33,7 +33,11 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Keeps what a host has and what the registry says of it alike: the thread around {@link GuardPlan}. */
+/**
+ * The host reconciler, which keeps a host's VMs consistent with the cluster state. It starts VMs that failed over to
+ * this host, removes VMs that no longer belong here, and records which VMs may fail over. {@link GuardPlan} makes the
+ * decisions.
+ */
 public final class Caretaker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Caretaker.class);
     private static final long LOOK_MS = 300;
@@ -50,25 +54,25 @@ public final class Caretaker implements AutoCloseable {
     private final EventLog events;
     private final ScheduledExecutorService thread = Daemons.one("caretaker");
 
-    /** VMs to which something is being done. */
+    /** The VMs with an action in progress. */
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
 
-    /** The last picture by which there was nothing to look after. */
+    /** The last cluster state that needed no reconciliation. */
     private Picture settled;
 
-    /** Strays of the look before, and since when each was in its state. */
+    /** The VMs that did not belong here at the previous check, each with the time of its last state change. */
     private Map<String, Long> suspects = Map.of();
 
-    /** Begins at once. */
+    /** Starts reconciling immediately. */
     public Caretaker(String host, Catalog catalog, HostDesk hosts, EventLog events) {
         this.host = host;
         this.catalog = catalog;
         this.hosts = hosts;
         this.events = events;
-        Daemons.every(thread, LOOK_MS, "looking after this host's VMs", this::look);
+        Daemons.every(thread, LOOK_MS, "reconciling this host's VMs", this::look);
     }
 
-    @SuppressWarnings("ReferenceEquality") // Each change makes another picture.
+    @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
     private void look() {
         Picture picture = catalog.now();
         if (picture == settled) {
@@ -78,7 +82,7 @@ public final class Caretaker implements AutoCloseable {
         GuardPlan.due(picture, host, views.keySet()).forEach(vm -> once(vm, () -> start(picture, vm)));
         strays(picture, views);
         if (!GuardPlan.guards(picture, host, views).then().isEmpty()) {
-            catalog.change("guarding VMs", now -> GuardPlan.guards(now, host, views))
+            catalog.change("recording which VMs can fail over", now -> GuardPlan.guards(now, host, views))
                     .toCompletableFuture()
                     .join();
         }
@@ -90,7 +94,10 @@ public final class Caretaker implements AutoCloseable {
         settled = any || !suspects.isEmpty() || !leftBehind(picture).isEmpty() ? null : picture;
     }
 
-    /** A volume that is here from an earlier time is not what the VM's snapshot has. */
+    /**
+     * Starts a VM that failed over. Old local copies of its volumes are deleted first, because they differ from its
+     * snapshot.
+     */
     private CompletionStage<?> start(Picture picture, String vm) {
         ResolvedSpec spec = picture.vms().get(vm).spec();
         CompletionStage<?> clear = CompletableFuture.completedStage(null);
@@ -108,7 +115,7 @@ public final class Caretaker implements AutoCloseable {
                 .thenAccept(VmReply::orThrow);
     }
 
-    /** A VM that is removed has its volumes a moment longer. */
+    /** Deletes a volume, with retries because a VM holds its volumes briefly after its removal. */
     private CompletionStage<?> delete(String vm, VolumeMount volume, int tries) {
         return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told))
                 .thenCompose(reply -> {
@@ -121,7 +128,10 @@ public final class Caretaker implements AutoCloseable {
                 });
     }
 
-    /** Nothing is ended on old news, nor at first sight: its name may be about to be another's. */
+    /**
+     * Evicts VMs that do not belong here. A VM must be seen twice and confirmed with the leader, because a new VM may
+     * be about to take its name.
+     */
     private void strays(Picture picture, Map<String, VmView> views) {
         Map<String, Long> before = suspects;
         suspects = views.values().stream()
@@ -145,7 +155,9 @@ public final class Caretaker implements AutoCloseable {
                 .toList();
     }
 
-    /** What one wrote that was started elsewhere is kept first. */
+    /**
+     * Removes a VM from this host. If it failed over to another host, its local disks are saved as a snapshot first.
+     */
     private CompletionStage<Void> evict(Picture picture, String vm, String id) {
         CompletionStage<List<VolumeMount>> kept = !leftBehind(picture).contains(vm)
                 ? CompletableFuture.completedStage(List.of())
@@ -154,7 +166,7 @@ public final class Caretaker implements AutoCloseable {
                                 () -> new SnapshotDesk(catalog, hosts).keepLeftBehind(picture, host, vm)))
                         .thenApply(snapshot -> {
                             snapshot.ifPresent(made -> events.addForVm(
-                                    vm, id, "what it left on this host is kept as snapshot " + made.getKey()));
+                                    vm, id, "the disks that it left on this host were saved as snapshot " + made.getKey()));
                             return snapshot.map(made ->
                                             made.getValue().spec().extras().volumes())
                                     .orElse(List.of());
@@ -168,15 +180,18 @@ public final class Caretaker implements AutoCloseable {
                     gone = gone.thenCompose(done -> delete(vm, volume, TRIES));
                 }
             }
-            return gone.thenRun(() -> events.addForVm(vm, id, "removed from this host, whose it is no more"));
+            return gone.thenRun(() -> events.addForVm(vm, id, "removed from this host, because it is no longer assigned here"));
         });
     }
 
-    /** A host that is still taking stock refuses: its silence does not say that it has nothing. */
+    /**
+     * Deletes the left-behind record once the host reports NOT_FOUND. A missing status is not enough, because the host
+     * may still be loading its VMs.
+     */
     private CompletionStage<?> forget(String vm) {
         return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.STOP, told))
                 .thenCompose(reply -> catalog.change(
-                        "forgetting " + vm,
+                        "clearing the failover record of VM " + vm,
                         picture -> new Change<>(
                                 List.of(),
                                 reply.code() == ErrorCode.NOT_FOUND
@@ -198,7 +213,7 @@ public final class Caretaker implements AutoCloseable {
                         if (failure == null) {
                             busy.remove(vm);
                         } else {
-                            LOG.info("VM {} is looked after later: {}", vm, Causes.text(failure));
+                            LOG.info("cannot reconcile VM {}, will retry: {}", vm, Causes.text(failure));
                             CompletableFuture.delayedExecutor(AGAIN.toMillis(), TimeUnit.MILLISECONDS)
                                     .execute(() -> busy.remove(vm));
                         }

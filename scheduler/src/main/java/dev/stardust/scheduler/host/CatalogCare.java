@@ -21,12 +21,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * The rules of a host's VMs as the registry has them.
+ * Supplies a host with the policies of its VMs from the cluster state, such as the restart policy and whether a VM may
+ * start here.
  *
- * @param fence null where workers cannot have one
+ * @param fence the host's self-fencing; null on platforms whose workers do not support it
  */
 public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog events) implements Care {
-    /** The VM's entry, if it is the one that is here, or on its way to here. */
+    /** Returns the VM's entry if the VM is placed on this host or is migrating to it. */
     private Optional<VmEntry> entry(VmRecord vm) {
         Picture picture = catalog.now();
         return vm.state() == VmState.INCOMING || picture.isAt(vm.name(), host, vm.epoch())
@@ -78,8 +79,7 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         if (now.mayRunAhead(vm.name())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm.name()
-                            + " may run on the target of its migration: wait for that host, or switch it off and 'stardust node rm --force' it");
+                    "VM " + vm.name() + " may already be running on its migration target: wait for that host to return, or power it" + " off and remove it with 'stardust node rm --force'");
         }
         if (!isGuarded(vm)) {
             now.requireNotRelocating(vm.name());
@@ -97,13 +97,13 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     }
 
     private static ClusterException elsewhere(VmRecord vm) {
-        return new ClusterException(ErrorCode.CONFLICT, "VM " + vm.name() + " was given to another host meanwhile");
+        return new ClusterException(ErrorCode.CONFLICT, "VM " + vm.name() + " has been reassigned to another host");
     }
 
     @Override
     public void changed(VmView vm) {
-        // It may have moved, or have been on its way here.
-        String state = vm.state().equals(VmState.GONE.label()) ? "gone from this host" : vm.state();
+        // The VM was not necessarily removed: it may have migrated away, or its incoming migration may have failed.
+        String state = vm.state().equals(VmState.GONE.label()) ? "no longer on this host" : vm.state();
         events.addForVm(vm.name(), vm.id(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
     }
 }

@@ -18,13 +18,19 @@ import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Has the workers of a host's guarded VMs end with its lease: the thread around {@link FenceCore}. */
+/**
+ * Fences a host: the workers of its failover-enabled VMs are killed before the host's lease expires, so that a VM never
+ * runs on two hosts. This class runs {@link FenceCore} on a thread.
+ */
 public final class Fence implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Fence.class);
     private static final long LOOK_MS = 500;
     private static final long CLOSE_S = 3;
 
-    /** With fewer no majority is left when one dies: to end VMs would gain nothing. */
+    /**
+     * With fewer voters, no majority remains when one dies. No failover could follow, so killing VMs would gain
+     * nothing.
+     */
     public static final int LEAST_VOTERS = 3;
 
     private final String host;
@@ -35,36 +41,39 @@ public final class Fence implements AutoCloseable {
     private volatile boolean closing;
     private volatile long restsUntilNs;
 
-    /** One that is not armed. Workers hear that with the first lease, by when the registry says so too. */
+    /**
+     * Creates a disarmed fence. Workers learn this with the first lease, by which time the cluster state records it
+     * too.
+     */
     public Fence(String host, Catalog catalog, Workers workers) {
         this.host = host;
         this.catalog = catalog;
         this.workers = workers;
     }
 
-    /** The clock that leases are to be counted by. */
+    /** Returns the time on the clock that is used for leases. */
     public static long nowNs() {
         return HostSystem.IS_LINUX ? DeadManTimer.nowNs() : System.nanoTime();
     }
 
-    /** From now on it is armed while that is of use. */
+    /** Starts arming the fence whenever a failover is possible, and disarming it otherwise. */
     public void watch(IntSupplier voters) {
         Daemons.every(
                 thread,
                 LOOK_MS,
-                "the fence",
+                "updating the failover fence",
                 () -> look(nowNs() > restsUntilNs
                         && voters.getAsInt() >= LEAST_VOTERS
                         && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
     }
 
-    /** The host's lease lives at least until then. */
+    /** Records that the host's lease is valid until at least {@code untilNs}. */
     public synchronized void confirmedUntil(long untilNs) {
         core.confirmed(untilNs);
         tell();
     }
 
-    /** Disarms it for a while, in which the majority may be away on purpose. */
+    /** Disarms the fence for {@code time}, for a planned outage of the majority. */
     public CompletionStage<Void> rest(Duration time) {
         restsUntilNs = nowNs() + time.toNanos();
         return CompletableFuture.runAsync(() -> look(false), thread);
@@ -93,7 +102,7 @@ public final class Fence implements AutoCloseable {
     private CompletionStage<Void> write(boolean fenced) {
         return (fenced ? tell() : CompletableFuture.<Void>completedStage(null))
                 .thenCompose(armed -> catalog.change(
-                        "telling of the fence", picture -> FenceCore.change(picture, host, fenced && !closing)))
+                        "recording the state of the failover fence", picture -> FenceCore.change(picture, host, fenced && !closing)))
                 .thenCompose(this::written);
     }
 
@@ -104,7 +113,7 @@ public final class Fence implements AutoCloseable {
         return tell();
     }
 
-    /** The VMs of a node that is stopped run on, if a majority hears of it. */
+    /** Disarms the fence, so that the VMs keep running after the node stops. This needs a majority of the voters. */
     @Override
     public void close() {
         closing = true;
@@ -114,7 +123,7 @@ public final class Fence implements AutoCloseable {
                 write(false).toCompletableFuture().get(CLOSE_S, TimeUnit.SECONDS);
             }
         } catch (ExecutionException | TimeoutException e) {
-            LOG.warn("no majority has heard that this node stops: VMs that other hosts may start end with its lease");
+            LOG.warn("cannot reach a majority of the voters to record this node's shutdown: VMs that can fail" + " over will be killed when its lease expires");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

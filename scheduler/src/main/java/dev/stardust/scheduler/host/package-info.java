@@ -1,2 +1,5 @@
-/** What each host does so that the cluster can look after its VMs: fences, guards, what the leader has given it or taken away. */
+/**
+ * Each host's part in failover: self-fencing, recording which VMs may fail over, and starting or removing the VMs that
+ * the leader reassigned.
+ */
 package dev.stardust.scheduler.host;

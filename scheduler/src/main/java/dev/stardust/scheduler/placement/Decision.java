@@ -3,27 +3,23 @@ package dev.stardust.scheduler.placement;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Where a VM goes, or why it cannot go anywhere. */
+/** The result of placing a VM: the chosen host, or why no host can take the VM. */
 public sealed interface Decision {
-    /** The VM goes to this host. */
+    /** The VM is placed on this host. */
     record Placed(Demand demand, String hostId) implements Decision {}
 
-    /** No host fits; {@code reasons} says of each host, by name, why not. */
+    /** No host can take the VM. {@code reasons} holds the reason for each host, by host name. */
     record Refused(Demand demand, Map<String, String> reasons) implements Decision {
         public Refused {
             reasons = Map.copyOf(reasons);
         }
 
-        /** One line for the user. */
+        /** Returns a one-line message for the user. */
         public String message() {
             if (reasons.isEmpty()) {
-                return "no host for " + demand.vm() + ": the cluster has no hosts";
+                return "cannot place " + demand.vm() + ": the cluster has no hosts";
             }
-            return "no host for " + demand.vm() + ": "
-                    + reasons.entrySet().stream()
-                            .sorted(Map.Entry.comparingByKey())
-                            .map(e -> e.getKey() + " " + e.getValue())
-                            .collect(Collectors.joining("; "));
+            return "cannot place " + demand.vm() + ": " + reasons.entrySet().stream().sorted(Map.Entry.comparingByKey()).map(e -> e.getKey() + " " + e.getValue()).collect(Collectors.joining("; "));
         }
     }
 }

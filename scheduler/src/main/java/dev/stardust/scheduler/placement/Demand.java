@@ -15,17 +15,17 @@ import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
 /**
- * What a VM asks of its host.
+ * The placement requirements and preferences of a VM.
  *
  * @param vm the VM's name
- * @param mibOn memory that it takes more on the host of that id, its guest's RAM and what runs it
- * @param host name of the one host it may run on, empty for any
- * @param hypervisor what must be there to run it, empty for any
- * @param group spread group (its deployment's name) whose VMs shall be spread evenly, empty for none
- * @param volumes names of the volumes it has; where one of them is, it has to run
- * @param liking by the ids of some hosts, how much emptier they count, as a share of their memory
- * @param shunned ids of hosts that still have another VM of its name
- * @param unfitOn why the CPU of the host of that id is none for it
+ * @param mibOn by host id, the additional memory that the VM needs there: guest RAM plus overhead
+ * @param host the name of the only host that it may run on; empty for any
+ * @param hypervisor the required hypervisor; empty for any
+ * @param group the group whose VMs are spread evenly over the hosts (the deployment's name); empty for none
+ * @param volumes the names of its volumes; the VM must run on the host that has them
+ * @param liking by host id, a score bonus, as a fraction of the host's memory that counts as additionally free
+ * @param shunned the ids of hosts that still hold an earlier VM of the same name
+ * @param unfitOn by host id, why the host's CPU cannot run the VM
  */
 public record Demand(
         String vm,
@@ -38,14 +38,14 @@ public record Demand(
         Map<String, Double> liking,
         Set<String> shunned,
         Function<String, Optional<String>> unfitOn) {
-    /** For the host of the VM that it is to be with: more than any other can be emptier. */
+    /** The bonus for the host of the VM named by {@code with}. It outweighs any difference in load. */
     static final double BESIDE = 2;
 
     public Demand {
         volumes = Set.copyOf(volumes);
     }
 
-    /** One that any CPU will do for. */
+    /** Creates a demand that accepts any CPU. */
     public Demand(
             String vm,
             ToIntFunction<String> mibOn,
@@ -59,13 +59,13 @@ public record Demand(
         this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, any -> Optional.empty());
     }
 
-    /** One without rules. */
+    /** Creates a demand without placement rules. */
     public Demand(
             String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes) {
         this(vm, mibOn, host, hypervisor, group, volumes, Rules.NONE, Map.of(), Set.of());
     }
 
-    /** That of a VM which may go to any host, and takes its volumes along. */
+    /** Returns the demand of a VM that may go to any host and takes its volumes with it. */
     public static Demand of(Picture picture, VmEntry vm, String hypervisor) {
         String name = vm.spec().name();
         Placement other = vm.ruled().with() == null
@@ -87,19 +87,22 @@ public record Demand(
                 host -> picture.unfit(vm, host));
     }
 
-    /** The same that has to be on that host, if one is named, and where these volumes are. */
+    /** Returns a copy that requires the named host, if any, and the host of these volumes. */
     public Demand bound(String hostName, Set<String> itsVolumes) {
         return new Demand(vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned, unfitOn);
     }
 
-    /** The same that likes these hosts too. */
+    /** Returns a copy with additional host bonuses. */
     public Demand liking(Map<String, Double> more) {
         Map<String, Double> all = new HashMap<>(more);
         liking.forEach((id, share) -> all.merge(id, share, Math::max));
         return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned, unfitOn);
     }
 
-    /** The order in which VMs that leave a host get room: by priority, then the largest, since small ones fit into what is left. */
+    /**
+     * Returns the order in which to place VMs that leave a host: by priority, then largest first, because small VMs fit
+     * into the remaining space.
+     */
     static Comparator<Demand> inTurn(String host) {
         return Comparator.<Demand>comparingInt(demand -> -demand.rules().priority())
                 .thenComparingInt(demand -> -demand.mibOn().applyAsInt(host));

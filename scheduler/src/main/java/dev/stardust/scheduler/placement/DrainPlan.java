@@ -13,40 +13,43 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** What becomes of the VMs of a host that is drained. Pure, so a new leader goes on where the last one was. */
+/**
+ * Decides what happens to each VM on a drained host: it moves, is shut down or stays. The plan keeps no state of its
+ * own, so a new leader continues an unfinished drain.
+ */
 public final class DrainPlan {
     private DrainPlan() {}
 
-    /** What is done to a VM. */
+    /** The status of a VM in a drain. */
     public enum Fate {
-        /** It is on its way. */
+        /** The VM is moving. */
         MOVING,
-        /** It is to move: by a migration if it runs, else with a copy of its disks. */
+        /** The VM is waiting to move: by live migration if it is running, otherwise with a copy of its disks. */
         QUEUED,
-        /** It is shut down. */
+        /** The VM is being shut down. */
         STOPS,
-        /** It starts or ends; nothing is decided before that is over. */
+        /** The VM is starting or stopping. The decision waits until that has finished. */
         BUSY,
-        /** It runs, and cannot move. */
+        /** The VM is running and cannot move. */
         STAYS,
-        /** It does not run; its disks stay. */
+        /** The VM is not running, and its disks stay on the host. */
         RESTS,
-        /** It is stopped, and its last move failed. The move is retried. */
+        /** The VM is stopped, and its last move failed. The move is retried. */
         STUCK
     }
 
     /**
-     * Of one VM.
+     * The plan for one VM.
      *
-     * @param to id of the host that it goes to, else empty
-     * @param why it does not move, else empty
+     * @param to the id of the target host, or empty
+     * @param why the reason why the VM does not move, or empty
      */
     public record Step(String vm, Fate fate, String to, String why) {}
 
     /**
-     * A step for each VM of that host.
+     * Returns a step for each VM of the host.
      *
-     * @param views what the host says of them
+     * @param views the status of the VMs as the host reports it
      */
     public static List<Step> of(Picture picture, String host, Map<String, VmView> views, long nowMs) {
         boolean late = picture.find(Kind.DRAINS, host)
@@ -79,7 +82,7 @@ public final class DrainPlan {
         return steps;
     }
 
-    /** Empty for one that looks for a host. */
+    /** Returns the step of a VM that needs no placement; empty if the VM needs a target host. */
     private static Optional<Step> settled(Picture picture, String vm, VmView view, boolean late) {
         if (picture.goingTo(vm).isPresent()) {
             return picture.goingTo(vm).map(to -> new Step(vm, Fate.MOVING, to, ""));
@@ -88,14 +91,14 @@ public final class DrainPlan {
             return isRelocatable(picture, view)
                     ? Optional.empty()
                     : Optional.of(
-                            new Step(vm, Fate.RESTS, "", "it is " + view.state() + ", and only VMs that run move"));
+                            new Step(vm, Fate.RESTS, "", "its state is " + view.state() + ", and only running VMs are migrated"));
         }
         if (view == null || !view.in(VmState.RUNNING)) {
             return Optional.of(new Step(
-                    vm, Fate.BUSY, "", view == null ? "its host tells nothing of it" : "it is " + view.state()));
+                    vm, Fate.BUSY, "", view == null ? "its host reports no status for it" : "it is " + view.state()));
         }
         if (late) {
-            return Optional.of(new Step(vm, Fate.STOPS, "", "the deadline has passed"));
+            return Optional.of(new Step(vm, Fate.STOPS, "", "the drain's deadline has passed"));
         }
         try {
             picture.requireMovable(vm);
@@ -120,7 +123,10 @@ public final class DrainPlan {
         return rests(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
     }
 
-    /** Cancels the move of a stopped VM, which cannot commit without its booking. The booking of a migration stays. */
+    /**
+     * Cancels the move of a stopped VM, which cannot commit without its reservation. The reservation of a live
+     * migration is kept.
+     */
     public static Change<Void> cancelRelocation(Picture picture, String vm) {
         return new Change<>(
                 List.of(picture.unchanged(Kind.BOOKINGS, vm)),

@@ -25,23 +25,26 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** What becomes of the guarded VMs of hosts that have died. Pure, so a new leader goes on where the last one was. */
+/**
+ * Decides on which host, and from which data, each failover-enabled VM of a dead host restarts. The plan keeps no state
+ * of its own, so a new leader continues an unfinished failover.
+ */
 public final class FailoverPlan {
-    /** VMs of one transaction. */
+    /** The most VMs in one transaction. */
     private static final int AT_ONCE = 12;
 
     /**
-     * Of one VM.
+     * The plan for one VM.
      *
-     * @param to id of the host that starts it, or empty if it has to wait
-     * @param entry what it is there
-     * @param words why it goes there and what it loses, or why it waits
+     * @param to the id of the host that starts the VM; empty if the VM must wait
+     * @param entry the VM's entry on the new host
+     * @param words for the user: why the VM moves and which data it loses, or why it waits
      */
     public record Step(String vm, Placement from, String to, VmEntry entry, String words) {}
 
     private FailoverPlan() {}
 
-    /** A step for each VM that is to run, and has surely been ended with its host's lease. */
+    /** Returns a step for each VM that should be running and that fencing has certainly killed on its dead host. */
     public static List<Step> of(Picture picture, Instant now) {
         List<Step> steps = new ArrayList<>();
         Map<String, Step> looking = new HashMap<>();
@@ -81,7 +84,7 @@ public final class FailoverPlan {
         return picture.hasKilled(place.host(), vm) && picture.isAt(vm, place.host(), place.epoch());
     }
 
-    /** Hosts on which another VM has one of its ports are the last that it goes to. */
+    /** Returns a penalty for each host on which another VM publishes one of this VM's ports. */
     private static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
         List<PortForward> ports = vm.hostPorts();
         Map<String, Double> taken = new HashMap<>();
@@ -94,7 +97,7 @@ public final class FailoverPlan {
         return taken;
     }
 
-    /** Why a VM would wait if its host died now. */
+    /** Returns why the VM could not fail over if its host died now. */
     public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
         return Optional.of(begun(picture, vm, picture.placed(vm), now))
                 .filter(step -> step.entry() == null)
@@ -105,11 +108,11 @@ public final class FailoverPlan {
         return new Step(vm, from, "", null, why);
     }
 
-    /** With what it begins elsewhere; without an entry if it cannot. */
+    /** Returns a step with the entry to start on another host. The entry is null if the VM cannot fail over. */
     private static Step begun(Picture picture, String vm, Placement from, Instant now) {
         VmEntry entry = picture.vms().get(vm);
         if (picture.goingTo(vm).filter(picture.living()::contains).isPresent() || picture.mayRunAhead(vm)) {
-            return waits(vm, from, "its migration has yet to be called off");
+            return waits(vm, from, "its migration must be cancelled first");
         }
         Optional<String> bound = volumeObstacle(picture, entry);
         if (bound.isPresent()) {
@@ -122,7 +125,7 @@ public final class FailoverPlan {
         }
         String latest = snapshotOf(picture, vm).orElse(null);
         if (latest == null) {
-            return waits(vm, from, "it has no snapshot since it was made or changed");
+            return waits(vm, from, "it has no snapshot taken since it was created or last changed");
         }
         SnapshotEntry kept = picture.all(Kind.SNAPSHOTS).get(latest);
         long lostMin =
@@ -154,11 +157,11 @@ public final class FailoverPlan {
     private static Optional<String> volumeObstacle(Picture picture, VmEntry entry) {
         for (VolumeMount volume : entry.spec().extras().volumes()) {
             if (picture.usersOf(volume.name()).size() > 1) {
-                return Optional.of("other VMs have its volume " + volume.name() + " too");
+                return Optional.of("other VMs also use its volume " + volume.name());
             }
             if (volume.replicated() != null
                     && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
-                return Optional.of("its volume " + volume.name() + " has no copy yet");
+                return Optional.of("its volume " + volume.name() + " has no replica yet");
             }
         }
         return Optional.empty();
@@ -207,7 +210,10 @@ public final class FailoverPlan {
         return vm.extras().volumes().stream().map(VolumeMount::name).toList();
     }
 
-    /** Replicated volumes are newer than any saved memory. */
+    /**
+     * Uses the replicas of replicated volumes. They are newer than any saved memory, so the VM then boots instead of
+     * resuming.
+     */
     private static ResolvedSpec onCopies(ResolvedSpec spec, VmEntry wanted) {
         List<VolumeMount> volumes = new ArrayList<>(spec.extras().volumes());
         for (int i = 0; i < volumes.size(); i++) {
@@ -220,7 +226,10 @@ public final class FailoverPlan {
         return any ? spec.booting().withVolumes(volumes) : spec;
     }
 
-    /** What gives the first of them their new places, if their hosts are still dead; answers with those. */
+    /**
+     * Returns the transaction that reassigns the first batch of VMs, provided that their hosts are still dead. Its
+     * result lists those steps.
+     */
     public static Change<List<Step>> change(Picture picture, List<Step> steps, long term) {
         List<Step> going = steps.stream()
                 .filter(step -> !step.to().isEmpty())
@@ -238,7 +247,7 @@ public final class FailoverPlan {
         return new Change<>(when, then, going);
     }
 
-    /** Returns the operations that give a VM to its new host, which starts it when it sees them. */
+    /** Returns the operations that assign a VM to its new host, which starts the VM when it sees them. */
     public static List<Op> handOver(Picture picture, Step step) {
         String vm = step.vm();
         String source = step.from().host();

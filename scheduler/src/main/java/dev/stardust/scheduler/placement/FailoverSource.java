@@ -8,14 +8,14 @@ import dev.stardust.vm.catalog.VmEntry;
 import java.util.List;
 import java.util.Map;
 
-/** Names the data that a VM without {@code restartFrom: snapshot} starts from after a failover. */
+/** Describes, for users, the data that a VM without {@code restartFrom: snapshot} starts from after a failover. */
 final class FailoverSource {
     private FailoverSource() {}
 
     /** Returns a phrase that follows "from", for the entry that the new host starts. */
     static String of(Picture picture, VmEntry entry) {
         return disks(picture, entry)
-                + (entry.spec().extras().volumes().isEmpty() ? "" : " and the copies of its volumes");
+                + (entry.spec().extras().volumes().isEmpty() ? "" : " and the replicas of its volumes");
     }
 
     private static String disks(Picture picture, VmEntry entry) {

@@ -9,43 +9,47 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * When a host's guarded workers are killed, and what the registry may say of that: a plain state machine. The registry says that a host
- * is fenced only while its timers are set; they are cleared only when it is known to say so no more.
+ * The state machine of host fencing, which decides when the workers of failover-enabled VMs are killed. The cluster
+ * state may record a host as fenced only while its kill timers are set. The timers are cleared only after that record
+ * is known to be withdrawn.
  */
 public final class FenceCore {
-    /** What a killed process may take to be gone. */
+    /** The time allowed for a killed process to exit. */
     public static final long KILL_BUDGET_NS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Timers are not set for a lease that is about to end. */
+    /** Timers are not set for a lease that is about to expire. */
     private static final long LEAST_LEFT_NS = TimeUnit.SECONDS.toNanos(5);
 
-    /** A node enters itself as not fenced. */
+    /** Initially false, because a node registers itself as not fenced. */
     private boolean armed;
 
     private boolean known = true;
     private long leaseUntilNs;
 
-    /** The lease lives at least until then. */
+    /** Records that the lease is valid until at least {@code untilNs}. */
     public void confirmed(long untilNs) {
         leaseUntilNs = untilNs;
     }
 
-    /** When the workers are to be killed; {@link DeadManTimer#NEVER} for not at all. */
+    /** Returns when the workers must be killed, or {@link DeadManTimer#NEVER}. */
     public long deadlineNs() {
         return armed ? leaseUntilNs - KILL_BUDGET_NS : DeadManTimer.NEVER;
     }
 
-    /** Whether they are at some time. */
+    /** Whether the kill timers are set. */
     public boolean isArmed() {
         return armed;
     }
 
-    /** Whether a guarded VM may run now. */
+    /** Whether a failover-enabled VM may run now. */
     public boolean allows(long nowNs) {
         return !armed || nowNs < deadlineNs();
     }
 
-    /** What the registry is to be told, once all workers have heard the deadline; empty if that is nothing. */
+    /**
+     * Returns the fenced flag to write to the cluster state once all workers have the deadline; empty if no write is
+     * needed.
+     */
     public Optional<Boolean> next(boolean wanted, long nowNs) {
         if ((known && armed == wanted) || (wanted && leaseUntilNs - nowNs < LEAST_LEFT_NS)) {
             return Optional.empty();
@@ -55,13 +59,13 @@ public final class FenceCore {
         return Optional.of(wanted);
     }
 
-    /** The registry says that now. */
+    /** Records that the cluster state now holds this flag. */
     public void written(boolean fenced) {
         armed = fenced;
         known = true;
     }
 
-    /** What has the registry say it; one that was sent before cannot apply after it. */
+    /** Returns the transaction that writes the flag. An earlier write that is still in flight cannot apply after it. */
     public static Change<Boolean> change(Picture picture, String host, boolean fenced) {
         return new Change<>(
                 List.of(picture.unchanged(Kind.FENCED, host)), List.of(Kind.FENCED.put(host, fenced)), fenced);

@@ -17,16 +17,19 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** What a host has to tell the registry of its VMs, and to do because that has decided otherwise. Pure. */
+/**
+ * Compares a host's VMs with the cluster state, and decides which VMs to start, which to remove and which guards to
+ * update. A guard is the record that a VM is fenced and may fail over. Has no side effects.
+ */
 public final class GuardPlan {
     private static final int AT_ONCE = 500;
 
     private GuardPlan() {}
 
     /**
-     * What brings its guards up to date.
+     * Returns the transaction that updates the host's guards.
      *
-     * @param views what it says of its VMs
+     * @param views the status of the VMs as the host reports it
      */
     public static Change<Void> guards(Picture picture, String host, Map<String, VmView> views) {
         List<Compare> when = new ArrayList<>();
@@ -36,7 +39,7 @@ public final class GuardPlan {
             if (then.size() < AT_ONCE && picture.isAt(vm, host, view.epoch())) {
                 GuardEntry here = new GuardEntry(new Placement(host, view.epoch()), false);
                 GuardEntry said = picture.find(Kind.GUARDS, vm).orElse(null);
-                // One without a machine stays what it was: what starts it next is not known yet.
+                // A VM without a worker keeps its guard as it is, because the kind of its next worker is not known yet.
                 boolean guarded = view.toRun()
                         && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent()
                         && (view.worker().isEmpty()
@@ -52,7 +55,7 @@ public final class GuardPlan {
         return new Change<>(when, then, null);
     }
 
-    /** The VMs that the leader has given it, and that it has not begun. */
+    /** Returns the VMs that the leader has assigned to the host and that the host has not started. */
     public static List<String> due(Picture picture, String host, Set<String> has) {
         return picture.all(Kind.GUARDS).entrySet().stream()
                 .filter(guard -> guard.getValue().due()
@@ -63,7 +66,10 @@ public final class GuardPlan {
                 .toList();
     }
 
-    /** Whether a VM that it has is another host's, or nobody's. A migration settles its own. */
+    /**
+     * Whether a VM on this host is assigned to another host or to none. Migrating VMs are excluded, because the
+     * migration cleans up after itself.
+     */
     public static boolean isStray(Picture picture, String host, VmView view) {
         Placement place = picture.placements().get(view.name());
         return (place == null || !place.host().equals(host))

@@ -15,21 +15,21 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What placement knows of a host, taken from the registry: decisions rest on what was promised, not on what happens to
- * be measured.
+ * A host as the placement algorithm sees it. The values come from the cluster state, so decisions depend on reserved
+ * memory and not on measured use.
  *
  * @param id the host's id
  * @param name the host's name
- * @param state whether its node can be asked for anything
- * @param memoryMib memory that it gives to VMs
- * @param usedMib memory promised to VMs already
- * @param vms number of VMs placed on it
- * @param hypervisors what can run guests on it
- * @param groups number of its VMs in each spread group
- * @param volumes names of the volumes that are on it
- * @param drained whether it is to get no more VMs
- * @param labels what VMs may require or prefer
- * @param diskFull whether its disk takes nothing more
+ * @param state whether its node can take requests
+ * @param memoryMib the total memory for VMs
+ * @param usedMib the memory already reserved for VMs
+ * @param vms the number of VMs placed on it
+ * @param hypervisors the available hypervisors
+ * @param groups the number of its VMs in each spread group
+ * @param volumes the names of the volumes on it
+ * @param drained whether it is drained, and so takes no new VMs
+ * @param labels the labels that VMs can require or prefer
+ * @param diskFull whether its disk is full
  */
 public record HostView(
         String id,
@@ -50,7 +50,7 @@ public record HostView(
         volumes = Set.copyOf(volumes);
     }
 
-    /** One whose disk has room. */
+    /** Creates a view of a host whose disk is not full. */
     public HostView(
             String id,
             String name,
@@ -66,7 +66,7 @@ public record HostView(
         this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, drained, labels, false);
     }
 
-    /** One that takes VMs. */
+    /** Creates a view of a host without labels that is neither drained nor full. */
     public HostView(
             String id,
             String name,
@@ -80,15 +80,15 @@ public record HostView(
         this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, false, Map.of());
     }
 
-    /** Why it takes no VM at all, in words that follow its name. */
+    /** Returns why the host takes no VMs at all, as a phrase that follows its name. */
     public Optional<String> closed() {
         if (state != HostState.ALIVE) {
             return Optional.of(state.words());
         }
         if (diskFull) {
-            return Optional.of("has a full disk until space is freed there, as by 'stardust prune'");
+            return Optional.of("has a full disk (free space there, for example with 'stardust prune')");
         }
-        return drained ? Optional.of("is drained until 'stardust node ready " + name + "'") : Optional.empty();
+        return drained ? Optional.of("is drained (undo with 'stardust node ready " + name + "')") : Optional.empty();
     }
 
     /** All hosts of the cluster. */
@@ -137,17 +137,16 @@ public record HostView(
         }
     }
 
-    /** How much of its memory is promised. */
+    /** Returns the fraction of its memory that is reserved. */
     public double load() {
         return usedMib / (double) memoryMib;
     }
 
-    /** How many VMs of that group it has. */
     int members(String group) {
         return group.isEmpty() ? 0 : groups.getOrDefault(group, 0);
     }
 
-    /** How many of these labels it lacks. */
+    /** Returns how many of these labels the host lacks. */
     int lacks(Map<String, String> wanted) {
         int lacking = 0;
         for (Map.Entry<String, String> label : wanted.entrySet()) {
@@ -156,17 +155,16 @@ public record HostView(
         return lacking;
     }
 
-    /** Why it cannot take that VM, in words that follow its name; empty when it can. Volumes are not looked at. */
+    /** Returns why the host cannot take the VM, as a phrase that follows its name; empty if it can. Ignores volumes. */
     public Optional<String> obstacle(Demand demand) {
         if (!demand.host().isEmpty() && !demand.host().equals(name)) {
-            return Optional.of("is not the host asked for, or the one that it is on (" + demand.host() + ")");
+            return Optional.of("is excluded because the VM must run on " + demand.host());
         }
         if (closed().isPresent()) {
             return closed();
         }
         if (!demand.hypervisor().isEmpty() && !hypervisors.contains(demand.hypervisor())) {
-            return Optional.of("has no " + demand.hypervisor() + ", only "
-                    + (hypervisors.isEmpty() ? "nothing" : String.join(", ", hypervisors)));
+            return Optional.of("lacks the hypervisor " + demand.hypervisor() + " (available: " + (hypervisors.isEmpty() ? "none" : String.join(", ", hypervisors)) + ")");
         }
         return demand.unfitOn()
                 .apply(id)
@@ -174,43 +172,41 @@ public record HostView(
                 .or(() -> full(demand.mibOn().applyAsInt(id)));
     }
 
-    /** The same by the VM's rules alone. */
+    /** Like {@link #obstacle}, but checks only the VM's placement rules and leftover disks. */
     public Optional<String> forbidden(Demand demand) {
         if (lacks(demand.rules().require()) > 0) {
             return Optional.of(
-                    "has not the labels that are required: " + demand.rules().require());
+                    "lacks the required labels " + demand.rules().require());
         }
         if (demand.rules().apart() && members(demand.group()) > 0) {
-            return Optional.of("has a VM of " + demand.group() + " already, and these are to be apart");
+            return Optional.of("already has a VM of " + demand.group() + ", whose VMs must run on separate hosts");
         }
         return demand.shunned().contains(id)
-                ? Optional.of("still has the disks of an earlier " + demand.vm())
+                ? Optional.of("still has the disks of an earlier VM named " + demand.vm())
                 : Optional.empty();
     }
 
     private Optional<String> full(int needMib) {
         if (needMib > memoryMib) {
-            return Optional.of("gives " + memoryMib + " MiB to VMs in all, " + needMib
-                    + " MiB needed with what runs it: give the VM less memory");
+            return Optional.of("has only " + memoryMib + " MiB for VMs in total, but " + needMib + " MiB is needed including overhead: give the VM less memory");
         }
-        // One that stays and grows no more is fine also where more was promised than there is.
+        // A VM that stays and needs no extra memory fits even on an overcommitted host.
         return needMib > Math.max(0, freeMib())
-                ? Optional.of("has " + freeMib() + " MiB free of " + memoryMib + ", " + needMib
-                        + " MiB needed with what runs it")
+                ? Optional.of("has " + freeMib() + " MiB free of " + memoryMib + ", but " + needMib + " MiB is needed including overhead")
                 : Optional.empty();
     }
 
-    /** What is left for more VMs; below zero when more was promised than there is. */
+    /** Returns the unreserved memory, which is negative on an overcommitted host. */
     public int freeMib() {
         return memoryMib - usedMib;
     }
 
-    /** This host after it was given one more VM. */
+    /** Returns this host with the VM added. */
     HostView with(Demand demand) {
         return changed(demand, 1);
     }
 
-    /** This host after a VM has left it. */
+    /** Returns this host with the VM removed. */
     HostView without(Demand demand) {
         return changed(demand, -1);
     }

@@ -9,9 +9,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** Which hosts have the chunks of an image, by the VMs that they have of it. */
+/**
+ * Gives a placement bonus to hosts that probably have a VM's image cached, because they already have a VM of that
+ * image.
+ */
 public final class ImageHosts {
-    /** A host that has an image counts as so much emptier for each GiB of it, and at most as a tenth. */
+    /** The bonus is 1 % of the host's memory per GiB of image, up to 10 %. */
     private static final double SHARE_PER_GIB = 0.01;
 
     private static final double MOST = 0.1;
@@ -25,7 +28,7 @@ public final class ImageHosts {
         this.picture = picture;
     }
 
-    /** For {@link Demand#liking}. Small images come in no time. */
+    /** Returns the bonuses for {@link Demand#liking}. Small images get none, because they transfer quickly. */
     public Map<String, Double> of(VmEntry vm) {
         return known.computeIfAbsent(image(vm), this::holders);
     }

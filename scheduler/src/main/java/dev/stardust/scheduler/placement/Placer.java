@@ -13,9 +13,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Filters hosts, scores those that are left, takes the best. Pure: the same input gives the same places. */
+/**
+ * Chooses a host for each VM: it filters out unsuitable hosts, scores the rest and takes the best. The same input
+ * always gives the same placements.
+ */
 public final class Placer {
-    /** Hosts are looked at from the emptiest on, until so many were found against which nothing speaks. */
+    /** The search starts at the least loaded host, and stops after this many hosts that meet all preferences. */
     private static final int ENOUGH = 32;
 
     private final Map<String, HostView> byId = new HashMap<>();
@@ -26,7 +29,6 @@ public final class Placer {
             .thenComparingInt(HostView::vms)
             .thenComparing(HostView::id));
 
-    /** One for these hosts. */
     public Placer(List<HostView> hosts) {
         for (HostView host : hosts) {
             byId.put(host.id(), host);
@@ -39,7 +41,7 @@ public final class Placer {
     }
 
     /**
-     * Places VMs one after the other; each sees what the ones before it took. A refused VM takes nothing.
+     * Places VMs in order, each after the reservations of the previous ones. A refused VM reserves nothing.
      *
      * @return a decision for each demand, in order
      */
@@ -50,7 +52,7 @@ public final class Placer {
         return decisions;
     }
 
-    /** Places one more. */
+    /** Places one VM and reserves its memory. */
     public Decision place(Demand asked) {
         String beside = hostOfVm.get(asked.rules().with());
         Demand demand = beside == null ? asked : asked.liking(Map.of(beside, Demand.BESIDE));
@@ -101,19 +103,18 @@ public final class Placer {
         return fitting;
     }
 
-    /** Why a host cannot take the VM, empty when it can. */
+    /** Returns why a host cannot take the VM; empty if it can. */
     public Optional<String> obstacle(HostView host, Demand demand) {
         for (String volume : new TreeSet<>(demand.volumes())) {
             String has = hostOfVolume.get(volume);
             if (has != null && !has.equals(host.id())) {
-                return Optional.of("has not the volume " + volume + ", which is on "
-                        + byId.get(has).name());
+                return Optional.of("does not have volume " + volume + ", which is on " + byId.get(has).name());
             }
         }
         return host.obstacle(demand);
     }
 
-    /** Share of the host's memory that stays free: the emptiest host is the best one. */
+    /** Returns the host's score: the fraction of its memory that stays free, plus its bonus. */
     private static double freeShareAfter(HostView host, Demand demand) {
         return (host.freeMib() - demand.mibOn().applyAsInt(host.id())) / (double) host.memoryMib()
                 + demand.liking().getOrDefault(host.id(), 0.0);

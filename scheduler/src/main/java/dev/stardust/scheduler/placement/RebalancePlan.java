@@ -9,23 +9,26 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Moves that make a cluster better. Pure. Each lessens, in this order, the VMs on hosts that their rules forbid, the pairs of one group on
- * one host, the preferred labels that are missed, or the sum of the hosts' squared loads, and worsens nothing before that: so they end.
+ * Chooses the migrations that improve a cluster's balance. Has no side effects.
+ *
+ * <p>The goals are to reduce, in order of priority: VMs on hosts that their rules forbid, pairs of VMs of one group on
+ * one host, missed preferred labels, and the sum of the squared host loads. Each migration improves one goal without
+ * harming a higher one, so rebalancing terminates.
  */
 public final class RebalancePlan {
-    /** Hosts whose loads differ by less are left as they are. */
+    /** The smallest difference in load between two hosts that justifies a migration. */
     public static final double GAP = 0.2;
 
-    /** What a migration costs whatever it sends. */
+    /** The fixed cost of a migration, expressed in bytes. */
     private static final long LEAST_BYTES = 16 << 20;
 
-    /** For its load alone a VM goes to one of the emptiest so many hosts that take it. */
+    /** When only load matters, this many of the least loaded suitable hosts are considered as targets. */
     private static final int TARGETS = 8;
 
-    /** A VM that may move, the id of its host, and about how many bytes are its own. */
+    /** A VM that may be migrated, the id of its host, and an estimate of the bytes to send. */
     public record Candidate(Demand demand, String host, long bytes) {}
 
-    /** A move, by ids of hosts. */
+    /** A migration between the hosts with these ids. */
     public record Step(String vm, String from, String to, long bytes, String why) {}
 
     private enum Reason {
@@ -45,7 +48,7 @@ public final class RebalancePlan {
 
     private RebalancePlan() {}
 
-    /** At most so many, the best first; no VM moves twice. */
+    /** Returns up to {@code most} migrations, best first. No VM moves twice. */
     public static List<Step> of(List<HostView> hosts, List<Candidate> candidates, int most) {
         Map<String, HostView> open = new TreeMap<>();
         hosts.stream().filter(host -> host.closed().isEmpty()).forEach(host -> open.put(host.id(), host));
@@ -118,14 +121,12 @@ public final class RebalancePlan {
         HostView to = offer.to();
         String group = offer.vm().demand().group();
         return switch (offer.reason()) {
-            case REQUIRED -> from.name() + " lacks labels that it requires";
+            case REQUIRED -> from.name() + " lacks labels that the VM requires";
             case SPREAD ->
-                from.name() + " has " + from.members(group) + " VMs of " + group + ", " + to.name() + " "
-                        + to.members(group);
-            case PREFERRED -> to.name() + " has labels that it prefers";
+                from.name() + " has " + from.members(group) + " VMs of " + group + ", and " + to.name() + " has " + to.members(group);
+            case PREFERRED -> to.name() + " has labels that the VM prefers";
             case LOAD ->
-                from.name() + " is " + Math.round(100 * from.load()) + " % full, " + to.name() + " "
-                        + Math.round(100 * to.load()) + " %";
+                from.name() + " has " + Math.round(100 * from.load()) + " % of its memory reserved, and " + to.name() + " has " + Math.round(100 * to.load()) + " %";
         };
     }
 }

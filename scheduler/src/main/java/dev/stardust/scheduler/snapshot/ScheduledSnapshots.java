@@ -25,14 +25,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the snapshots that policies ask for, one at a time on each host, and removes those that they keep no more. What is due follows
- * from the snapshots that there are, so a new leader goes on where the last one was. Thread safe.
+ * Takes scheduled snapshots, one at a time on each host, and removes those that the retention policy no longer keeps.
+ * The existing snapshots determine which are due, so a new leader continues the schedule. Thread-safe.
  */
 public final class ScheduledSnapshots {
     private static final Logger LOG = LoggerFactory.getLogger(ScheduledSnapshots.class);
-    private static final SnapshotDesk.Label LABEL = new SnapshotDesk.Label(null, "by its schedule", false, true);
+    private static final SnapshotDesk.Label LABEL = new SnapshotDesk.Label(null, "scheduled snapshot", false, true);
 
-    /** So long at most a VM is left alone that has just started, is at rest, or could not be kept. */
+    /** The longest time for which a VM is skipped after it started, was found stopped, or failed to be snapshotted. */
     private static final long REST_S = 60;
 
     private final Catalog catalog;
@@ -49,14 +49,14 @@ public final class ScheduledSnapshots {
         desk = new SnapshotDesk(catalog, hosts);
     }
 
-    /** Begins what is due. */
+    /** Starts the snapshots that are due. */
     public void tick() {
-        Set<String> busy = Set.copyOf(busyHosts); // Before the picture, which then has all that others have made.
+        Set<String> busy = Set.copyOf(busyHosts); // Read before the cluster state, so that the state includes the snapshots of all hosts that are idle.
         Map<String, List<String>> due;
         try {
             due = dueByHost(catalog.now());
         } catch (ClusterException e) {
-            LOG.warn("no snapshots are made by schedules: {}", e.getMessage());
+            LOG.warn("cannot take scheduled snapshots: {}", e.getMessage());
             return;
         }
         due.keySet().removeAll(busy);
@@ -84,7 +84,7 @@ public final class ScheduledSnapshots {
         return due;
     }
 
-    /** Old ones go only once a new one is there. */
+    /** Takes a snapshot. Expired snapshots are removed only after the new one exists. */
     private CompletionStage<?> make(String host, String vm) {
         SnapshotPolicy policy = policyOf(vm).orElse(null);
         if (policy == null) {
@@ -102,7 +102,7 @@ public final class ScheduledSnapshots {
                                 .thenCompose(picture ->
                                         inTurn(SnapshotRetention.expired(picture, vm, clock.get()), desk::remove)))
                 .exceptionally(failure -> {
-                    LOG.warn("the schedule of snapshots of VM {} is not kept: {}", vm, Causes.text(failure));
+                    LOG.warn("cannot take or expire the scheduled snapshots of VM {}: {}", vm, Causes.text(failure));
                     return null;
                 });
     }

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Keeps {@link VmEntry#at} true: it names only a snapshot that the VM's present state descends from. That snapshot is the
- * parent of the VM's next snapshot, and the source of a failover. Pure.
+ * Maintains {@link VmEntry#at}, which must name only a snapshot that the VM's current state descends from. That
+ * snapshot is the parent of the VM's next snapshot, and the source of a failover. Has no side effects.
  */
 final class SnapshotAncestry {
     /** A transaction holds 1 MiB, and an entry can have 64 KB. */
@@ -18,7 +18,7 @@ final class SnapshotAncestry {
 
     private SnapshotAncestry() {}
 
-    /** Returns a transaction's worth of the VMs that refer to a removed snapshot or base. */
+    /** Returns VMs that refer to a removed snapshot or base, as many as fit in one transaction. */
     static List<String> orphans(Picture picture) {
         return picture.vms().entrySet().stream()
                 .filter(vm -> vm.getValue().at() != null
@@ -30,7 +30,10 @@ final class SnapshotAncestry {
                 .toList();
     }
 
-    /** Returns the VMs whose snapshots would overwrite a volume in a failover. A replicated volume uses its copies instead. */
+    /**
+     * Returns the VMs whose snapshots would overwrite a volume in a failover. A replicated volume uses its replicas
+     * instead.
+     */
     static List<String> restoring(Picture picture, String volume) {
         return picture.usersOf(volume).stream()
                 .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream()
@@ -39,7 +42,7 @@ final class SnapshotAncestry {
                 .toList();
     }
 
-    /** Makes the VMs descend from no snapshot. */
+    /** Returns the transaction that clears the VMs' snapshot references. */
     static <T> Change<T> detach(Picture picture, List<String> vms, T answer) {
         return new Change<>(
                 vms.stream().map(vm -> picture.unchanged(Kind.VMS, vm)).toList(),

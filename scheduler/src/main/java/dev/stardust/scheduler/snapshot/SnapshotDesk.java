@@ -29,9 +29,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Has hosts keep VMs as they are, and the registry name and forget what was kept. */
+/** The snapshot service. It asks hosts to save VMs, and adds, protects and removes snapshots in the cluster state. */
 public final class SnapshotDesk {
-    /** Disks may be large. */
+    /** Long, because disks can be large. */
     private static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
 
     private static final Duration LOOK_EVERY = Duration.ofSeconds(5);
@@ -47,12 +47,12 @@ public final class SnapshotDesk {
     }
 
     /**
-     * What is noted of a snapshot.
+     * The metadata of a new snapshot.
      *
-     * @param name null for its VM's with a number
-     * @param first whether it begins a tree, whatever came before it
-     * @param scheduled whether its VM's policy may remove it
-     * @param part what it holds alone, or null
+     * @param name the snapshot's name; null for the VM's name with a number
+     * @param first whether the snapshot starts a new tree, without a parent
+     * @param scheduled whether the VM's retention policy may remove it
+     * @param part the only part of the VM that it holds, or null
      * @param automatic see {@link SnapshotEntry#AUTOMATIC}
      */
     public record Label(
@@ -62,35 +62,34 @@ public final class SnapshotDesk {
             this(name, message, first, scheduled, part, false);
         }
 
-        /** Of one with disks. */
+        /** The label of a snapshot that includes the disks. */
         public Label(String name, String message, boolean first, boolean scheduled) {
             this(name, message, first, scheduled, null);
         }
     }
 
-    /** The snapshot of that name; fails with NOT_FOUND. */
+    /** Returns the snapshot of that name, or throws NOT_FOUND. */
     public static SnapshotEntry find(Picture picture, String name) {
         if (picture.all(Kind.VOLUME_SNAPSHOTS).containsKey(name)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    name + " is a snapshot of a volume, and this takes one of a VM: see 'stardust volume --help'");
+                    name + " is a volume snapshot, but this command needs a VM snapshot: see 'stardust volume --help'");
         }
         return picture.require(Kind.SNAPSHOTS, "snapshot", name);
     }
 
-    /** No two saved moments have the same name. */
+    /** Throws if a base or a snapshot has that name. The two share one namespace. */
     public static void requireNew(Picture picture, String base) {
         for (Kind<?> kind : List.of(Kind.BASES, Kind.SNAPSHOTS)) {
             if (picture.all(kind).containsKey(base)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "there is a " + (kind == Kind.BASES ? "base " : "snapshot ") + base
-                                + " already: VMs may rest on it; use another name");
+                        (kind == Kind.BASES ? "base " : "snapshot ") + base + " already exists, and VMs may depend on it: use another name");
             }
         }
     }
 
-    /** Makes one; gives it with its name. */
+    /** Takes a snapshot, and returns its name and entry. */
     public CompletionStage<Map.Entry<String, SnapshotEntry>> create(String vm, Keeping how, Label label) {
         return catalog.holding(() -> catalog.current().thenCompose(picture -> {
             if (label.name() != null) {
@@ -118,19 +117,19 @@ public final class SnapshotDesk {
                         .isPresent();
     }
 
-    /** Has its host keep a VM as it is now; nothing names that yet. */
+    /** Asks the VM's host to save the VM's current state. The result is not yet recorded in the cluster state. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
         picture.find(Kind.VMS, vm).ifPresent(entry -> entry.spec().requireNoFolders());
         return keepToPack(picture, vm, how);
     }
 
-    /** The same, also of a VM at rest that has folders of its host, which a bundle leaves out. */
+    /** Like {@link #keep}, but also accepts a stopped VM with host directories, which a bundle omits. */
     public CompletionStage<BaseSaver.Saved> keepToPack(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
         return this.<BaseSaver.Saved>ask(
                         picture,
                         host,
-                        "keeping VM " + vm + " as it is",
+                        "saving VM " + vm,
                         told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {
                     if (!saved.error().isEmpty()) {
@@ -143,15 +142,18 @@ public final class SnapshotDesk {
                 });
     }
 
-    /** Makes a snapshot of the disks that a host still has of a VM at rest which is another's now; none if it has no disks. */
+    /**
+     * Snapshots the disks that remain on a host after their VM failed over to another host. Returns empty if the VM has
+     * no disks.
+     */
     public CompletionStage<Optional<Map.Entry<String, SnapshotEntry>>> keepLeftBehind(
             Picture asked, String host, String vm) {
         return this.<BaseSaver.Saved>ask(
                         asked,
                         host,
-                        "keeping what VM " + vm + " left",
+                        "saving the leftover disks of VM " + vm,
                         told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
-                .thenCompose(saved -> register("naming what VM " + vm + " left", picture -> {
+                .thenCompose(saved -> register("recording the leftover disks of VM " + vm, picture -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
@@ -175,7 +177,10 @@ public final class SnapshotDesk {
                 }));
     }
 
-    /** Asks a living host for what may take hours; fails soon when its node dies or begins anew, and so will never answer. */
+    /**
+     * Sends a host a request that may take hours. Fails within seconds if the host's node dies or restarts, because no
+     * response can follow.
+     */
     public <R> CompletionStage<R> ask(
             Picture picture, String host, String what, Function<ActorRef<R>, HostActor.Command> message) {
         requireKeeps(picture, host);
@@ -189,24 +194,26 @@ public final class SnapshotDesk {
         if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
             answer.completeExceptionally(new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + asked.hostName(host) + " went away while " + what + ": try again once it is back"));
+                    "host " + asked.hostName(host) + " went down or restarted while " + what + ": try again when it is back"));
         } else if (!answer.isDone()) {
             CompletableFuture.delayedExecutor(LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS)
                     .execute(() -> failWithNode(asked, host, what, answer));
         }
     }
 
-    /** Refuses a host that would not understand. */
+    /** Throws if the host's version does not support snapshots. */
     public static void requireKeeps(Picture picture, String host) {
         if (!picture.hosts().get(host).savesVms()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + picture.hostName(host)
-                            + " runs an older Stardust, which keeps no snapshots: upgrade it first");
+                    "host " + picture.hostName(host) + " runs an older Stardust that does not support snapshots: upgrade it first");
         }
     }
 
-    /** Volumes may have grown since their VM was made; what is only read is taken as large as it will be. */
+    /**
+     * Fills in the current volume sizes, because volumes may have grown since the VM was created. Read-only volumes get
+     * no fixed size.
+     */
     private static ResolvedSpec sized(Picture picture, ResolvedSpec vm) {
         return vm.withVolumes(vm.extras().volumes().stream()
                 .map(mount -> picture.find(Kind.VOLUMES, mount.name())
@@ -220,10 +227,9 @@ public final class SnapshotDesk {
         if (label.part() != null && saved.spec().state() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm + " does not run, or on a host with an older Stardust: leave --type "
-                            + label.part().type() + " out");
+                    "cannot take a snapshot with --type " + label.part().type() + ": VM " + vm + " is not running, or its host runs an older Stardust. Omit --type");
         }
-        return register("naming a snapshot of VM " + vm, picture -> {
+        return register("recording a snapshot of VM " + vm, picture -> {
             String name = label.name() == null ? next(picture, vm) : label.name();
             requireNew(picture, name);
             VmEntry now = picture.find(Kind.VMS, vm)
@@ -286,7 +292,10 @@ public final class SnapshotDesk {
                 picture -> SnapshotAncestry.detach(picture, SnapshotAncestry.restoring(picture, volume), null));
     }
 
-    /** The VM's name with a number above those that it has: an old one that was removed does not come to mean a new one. */
+    /**
+     * Returns the VM's name with a number above those of its existing snapshots, so that the name of a removed older
+     * snapshot is not reused.
+     */
     private static String next(Picture picture, String vm) {
         Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
         long number = 0;

@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Decides which snapshots may be removed, and builds the transactions that remove and protect them. Pure. */
+/**
+ * Decides which snapshots may be removed, and builds the transactions that remove and protect them. Has no side
+ * effects.
+ */
 final class SnapshotRetention {
     private SnapshotRetention() {}
 
@@ -34,7 +37,7 @@ final class SnapshotRetention {
         return made;
     }
 
-    /** The snapshots that the schedule of a VM is to remove. */
+    /** Returns the snapshots that a VM's retention policy no longer keeps. */
     static List<String> expired(Picture picture, String vm, Instant now) {
         return picture
                 .find(Kind.VMS, vm)
@@ -76,7 +79,7 @@ final class SnapshotRetention {
                 then.add(Kind.SNAPSHOTS.put(other, entry.after(gone.parent())));
             }
         });
-        // The name is free now, and must not lead the VM to a later snapshot that gets it.
+        // The name is now free, so the VM must not keep a reference that a later snapshot could match.
         picture.find(Kind.VMS, vm)
                 .filter(entry -> name.equals(entry.at()))
                 .ifPresent(entry -> then.add(Kind.VMS.put(vm, entry.at(gone.parent()))));

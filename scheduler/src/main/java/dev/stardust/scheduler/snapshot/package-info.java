@@ -1,2 +1,2 @@
-/** Snapshots of VMs: made, named and removed, when somebody asks or by a schedule. */
+/** Creates, records and removes VM snapshots, on request or on a schedule. */
 package dev.stardust.scheduler.snapshot;
