@@ -29,11 +29,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** What both sides of a migration work with on one host: its copies of VMs, in workers, files and actors. Set up before it is used. */
+/**
+ * The local VM state and services that a host uses as the source or the target of a migration: its workers, VM files
+ * and host actor. Must be fully configured before use.
+ */
 final class HostCopies {
     static final Duration QUICK = Duration.ofSeconds(15);
 
-    /** The cores give up before. */
+    /** An upper bound only: the migration state machines time out first. */
     static final Duration LONG = Duration.ofSeconds(Terms.LONGEST_S);
 
     final String self;
@@ -59,7 +62,7 @@ final class HostCopies {
         this.host = host;
     }
 
-    /** What the worker and the files say, not what this process remembers. */
+    /** Reports the local copy of a VM from its worker and files, not from this process's memory. */
     CompletionStage<MachineReport> inspect(WorkerCommand.Inspect command) {
         Optional<RemoteMachine> found = workers.machine(command.vm());
         if (found.isEmpty()) {
@@ -85,7 +88,7 @@ final class HostCopies {
         if (MigrationTag.isOutgoing(tag)) {
             return new MachineReport(runs ? Kind.RUNNING : Kind.PAUSED, Optional.of(attempt(tag)));
         }
-        // A machine of no migration is somebody's running VM, also while a user has it paused for a moment.
+        // A machine that is not part of a migration counts as running, even while a user has paused it.
         return new MachineReport(Kind.RUNNING, Optional.empty());
     }
 
@@ -93,7 +96,7 @@ final class HostCopies {
         return volumes.map(work).orElseGet(() -> CompletableFuture.completedStage(null));
     }
 
-    /** Ends this attempt's copy, whatever is left of it; a machine without the attempt's tag is left alone. */
+    /** Destroys what remains of this attempt's copy. A machine without the attempt's tag is left alone. */
     CompletionStage<WorkerResult> discard(Attempt attempt, VmEvent event) {
         Optional<RemoteMachine> machine = workers.machine(attempt.vm());
         if (machine.isPresent() && !belongsTo(machine.get().tag(), attempt)) {
@@ -111,7 +114,7 @@ final class HostCopies {
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
-    /** A target that failed before its VM was taken in has left files that no actor knows of. */
+    /** Deletes the files of an incoming VM that failed before the host actor adopted it. */
     private CompletionStage<Void> leftOver(Attempt attempt, VmEvent event, Optional<RemoteMachine> machine) {
         return event instanceof VmEvent.IncomingAborted && machine.isEmpty()
                 ? vmHost.delete(attempt.vm())
@@ -127,7 +130,7 @@ final class HostCopies {
         return Json.read(MigrationTag.attempt(tag), Attempt.class);
     }
 
-    /** The VM's machine here, if it is part of that attempt. */
+    /** Returns the VM's local machine if it belongs to the attempt. */
     Optional<RemoteMachine> tagged(Attempt attempt) {
         return workers.machine(attempt.vm()).filter(m -> belongsTo(m.tag(), attempt));
     }
@@ -135,7 +138,7 @@ final class HostCopies {
     RemoteMachine machine(Attempt attempt) {
         return tagged(attempt)
                 .orElseThrow(() -> new IllegalStateException(
-                        "the machine of VM " + attempt.vm() + " is not part of this migration any more"));
+                        "VM " + attempt.vm() + " on this host is no longer part of this migration"));
     }
 
     CompletionStage<Optional<VmRecord>> lookup(String vm) {
@@ -146,7 +149,7 @@ final class HostCopies {
         return ask(done -> new HostActor.TakeIn(record, machine, () -> done.complete(true)));
     }
 
-    /** Fails when the VM's life has no such step now. */
+    /** Applies a lifecycle event. Fails if the event is not valid in the VM's current state. */
     CompletionStage<VmReply> step(String vm, VmEvent event, VmRecord record) {
         return stepIfApplies(vm, event, record).thenApply(reply -> {
             if (!reply.ok()) {
@@ -156,7 +159,7 @@ final class HostCopies {
         });
     }
 
-    /** A step that was made before, by a command that is repeated, is no failure. */
+    /** Like {@link #step}, but does not fail, because a repeated command may have applied the event already. */
     CompletionStage<VmReply> stepIfApplies(String vm, VmEvent event, VmRecord record) {
         return ask(done -> new HostActor.Step(vm, event, record, done::complete));
     }

@@ -17,8 +17,8 @@ import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Does what the cores ask of a real host: its worker processes move the bytes, its {@link HostActor} and files know
- * whose VM it is.
+ * Executes the commands of the migration state machines on a real host. Worker processes transfer the data; the {@link
+ * HostActor} and the VM's files record which host owns the VM.
  */
 public final class HostDriver implements WorkerDriver {
     private final HostCopies copies;
@@ -26,11 +26,11 @@ public final class HostDriver implements WorkerDriver {
     private final TargetDriver target;
 
     /**
-     * A driver.
+     * Creates a driver.
      *
      * @param self this host's id
-     * @param data the node's data folder
-     * @param endpoint HOST:PORT, UDP, that other hosts stream to
+     * @param data the node's data directory
+     * @param endpoint the UDP HOST:PORT that other hosts stream to
      */
     public HostDriver(
             String self, Path data, String endpoint, VmHost vmHost, Workers workers, ActorRef<HostActor.Command> host) {
@@ -39,31 +39,34 @@ public final class HostDriver implements WorkerDriver {
         target = new TargetDriver(copies);
     }
 
-    /** Has volumes move along; said before it is used. */
+    /** Enables the migration of volumes. Call before use. */
     public HostDriver taking(MovingVolumes moving) {
         copies.volumes = Optional.of(moving);
         return this;
     }
 
-    /** Has pages named that the target holds, and memory kept for the way back; said before it is used. */
+    /**
+     * Enables page reuse: pages that the target already has are not sent, and a departed VM's memory is cached for its
+     * return. Call before use.
+     */
     public HostDriver sparing(PageOffers pages) {
         copies.offers = Optional.of(pages);
         return this;
     }
 
-    /** Tells whether guests may run here ahead of the commit, which all nodes must know of; said before it is used. */
+    /** Sets whether incoming guests may resume before the commit, which all nodes must support. Call before use. */
     public HostDriver takingOver(BooleanSupplier allowed) {
         copies.takesOver = allowed;
         return this;
     }
 
-    /** Has that run whenever a worker is about to open a stream; said before it is used. */
+    /** Sets a callback that runs before a worker opens a stream. Call before use. */
     public HostDriver announcing(Runnable stream) {
         copies.streamComes = stream;
         return this;
     }
 
-    /** Whether pages cross sealed; said before it is used. */
+    /** Sets whether the page stream is encrypted. Call before use. */
     public HostDriver sealing(boolean on) {
         copies.seals = on;
         return this;
@@ -141,7 +144,7 @@ public final class HostDriver implements WorkerDriver {
         return target.discardIncoming(((WorkerCommand.DiscardIncoming) command).attempt());
     }
 
-    /** The tag of a machine is known only once its worker has answered this node. */
+    /** Inspects first, because a machine's tag is known only after its worker has responded to this node. */
     private CompletionStage<WorkerResult> withdraw(Attempt attempt) {
         return copies.inspect(new WorkerCommand.Inspect(attempt.vm(), attempt.id()))
                 .thenCompose(known -> attempt.source().equals(copies.self)

@@ -13,22 +13,22 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.CompletionStage;
 
-/** How the source of a migration gets one of the {@link OfferedIndexes} of its target. */
+/** Downloads a page index (see {@link OfferedIndexes}) from the target of a migration to the source. */
 final class IndexCopy {
-    /** So many pieces are on their way at once, ahead of what else the two hosts tell each other. */
+    /** The number of pieces in flight. Other messages between the two hosts queue behind them. */
     private static final int AT_ONCE = 6;
 
     private IndexCopy() {}
 
     /**
-     * Writes it into a new file. Blocks.
+     * Downloads the index into a new file. Blocks.
      *
-     * @throws IOException unless all of it comes
+     * @throws IOException if the download is incomplete
      */
     static void write(IndexSource target, Index index, Path file) throws IOException {
         long bytes = index.bytes();
         if (bytes > KnownPages.MOST_BYTES) {
-            throw new IOException("the target's index is too long");
+            throw new IOException("the target's page index is too large");
         }
         Queue<CompletionStage<byte[]>> coming = new ArrayDeque<>();
         long asked = 0;
@@ -39,7 +39,7 @@ final class IndexCopy {
                 }
                 byte[] piece = coming.remove().toCompletableFuture().join();
                 if (piece.length != Math.min(PIECE_BYTES, bytes - at)) {
-                    throw new IOException("the target's index has not come whole");
+                    throw new IOException("the target's page index arrived incomplete");
                 }
                 out.write(piece);
             }

@@ -3,12 +3,14 @@ package dev.stardust.migration.actor;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The target of a migration, as the one who has an index of the pages that it holds. */
+/**
+ * Fetches the index of the memory pages that a migration's target already has, so that the source can skip those pages.
+ */
 @FunctionalInterface
 public interface IndexSource {
-    /** One that cannot be asked. */
+    /** A source that returns no data. */
     IndexSource NONE = (id, offset) -> CompletableFuture.completedStage(new byte[0]);
 
-    /** The piece from there on of the index that its session names. */
+    /** Returns the piece at {@code offset} of the index that the target's session names. */
     CompletionStage<byte[]> piece(String id, long offset);
 }

@@ -6,19 +6,19 @@ import dev.stardust.migration.core.RoundStats;
 import java.util.List;
 
 /**
- * How far a migration is, for the user.
+ * The progress of a live migration, as shown to the user.
  *
- * @param known whether the asked host knows of the attempt
- * @param phase name of a {@code MigrationPhase}
- * @param detail why it is there, may be empty
- * @param outcome name of an {@code Effect.Outcome}, empty while it goes on
- * @param rounds rounds so far
- * @param last whether the last of {@code rounds} was the one with the guest paused
- * @param totalMs since it began, until it ended
- * @param pausedUs how long the guest stood still, as the source's host saw it; 0 while it was not paused
- * @param estimateMs how long it would stand still after the last round
- * @param slowedPercent by how much its guest is slowed, or was in the end
- * @param going the round after {@code rounds}; null unless it is being sent, and was looked at
+ * @param known whether the queried host knows the attempt
+ * @param phase the name of a {@code MigrationPhase}
+ * @param detail the reason for the phase; may be empty
+ * @param outcome the name of an {@code Effect.Outcome}; empty while the migration runs
+ * @param rounds the completed copy rounds
+ * @param last whether the last of {@code rounds} was the final round, with the guest paused
+ * @param totalMs the duration so far, or the total duration once finished
+ * @param pausedUs the downtime as measured on the source; 0 if the guest has not been paused
+ * @param estimateMs the estimated downtime if the guest were paused after the latest round
+ * @param slowedPercent the current or final throttling of the guest
+ * @param going the progress of the current round; null if no round is running or it has not been polled yet
  */
 public record MigrationProgress(
         boolean known,
@@ -34,13 +34,13 @@ public record MigrationProgress(
         RoundSoFar going)
         implements ClusterMessage {
     static final MigrationProgress UNKNOWN =
-            new MigrationProgress(false, "", "this host knows nothing of it", "", List.of(), false, 0, 0);
+            new MigrationProgress(false, "", "this host has no record of the migration", "", List.of(), false, 0, 0);
 
     public MigrationProgress {
         rounds = List.copyOf(rounds);
     }
 
-    /** One between two rounds. */
+    /** Creates a progress without a current round. */
     public MigrationProgress(
             boolean known,
             String phase,
@@ -55,7 +55,7 @@ public record MigrationProgress(
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, slowedPercent, null);
     }
 
-    /** One whose guest is not slowed. */
+    /** Creates a progress without throttling. */
     public MigrationProgress(
             boolean known,
             String phase,
@@ -69,7 +69,7 @@ public record MigrationProgress(
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, 0);
     }
 
-    /** One without an estimate. */
+    /** Creates a progress without a downtime estimate. */
     public MigrationProgress(
             boolean known,
             String phase,
@@ -82,7 +82,7 @@ public record MigrationProgress(
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
     }
 
-    /** Whether nothing more will happen. */
+    /** Whether the migration has finished. */
     public boolean ended() {
         return !outcome.isEmpty();
     }

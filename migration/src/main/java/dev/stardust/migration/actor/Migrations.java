@@ -51,11 +51,11 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * All migrations of one host, to it and from it: a thin shell around the cores, at most one a VM. Known as {@code
- * /user/migrations}.
+ * The actor, at {@code /user/migrations}, that runs a host's incoming and outgoing live migrations. It holds at most
+ * one {@link MigrationCore} state machine per VM and executes its effects.
  */
 public final class Migrations extends AbstractBehavior<Migrations.Command> {
-    /** The name under which a node spawns it. */
+    /** The actor's name. */
     public static final String NAME = "migrations";
 
     private static final Duration LOOK_EVERY = Duration.ofSeconds(3);
@@ -63,63 +63,63 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private static final Duration GLANCE_EVERY = Duration.ofSeconds(1);
     private static final String GLANCE_TIMER = "glance";
 
-    /** What it can be told. */
+    /** A message to this actor. */
     public interface Command {}
 
     /**
-     * Move a VM that is on this host.
+     * Starts migrating a VM from this host.
      *
-     * @param spec what the target's host needs to make its machine
+     * @param spec the VM spec from which the target creates its machine
      */
     public record Migrate(Attempt attempt, String spec, Terms terms, ActorRef<Answer> replyTo)
             implements Command, ClusterMessage {
         public Migrate {
-            terms = Objects.requireNonNullElse(terms, Terms.USUAL); // What an older version tells.
+            terms = Objects.requireNonNullElse(terms, Terms.USUAL); // Older nodes do not send this field.
         }
 
-        /** One on the usual terms. */
+        /** Creates a request with the default options. */
         public Migrate(Attempt attempt, String spec, ActorRef<Answer> replyTo) {
             this(attempt, spec, null, replyTo);
         }
     }
 
-    /** Call off the migration of a VM that is leaving this host, if it is not too late. */
+    /** Cancels an outgoing migration, unless it is too late. */
     public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
 
-    /** Whether the migration has begun. */
+    /** The response to {@link Migrate} or {@link Cancel}. {@code code} is null if the request was accepted. */
     public record Answer(ErrorCode code, String message) implements ClusterMessage {}
 
-    /** How far is it? */
+    /** Asks for the progress of a migration. */
     public record GetProgress(String attempt, ActorRef<MigrationProgress> replyTo) implements Command, ClusterMessage {}
 
-    /** Asks the target of a migration as an {@link IndexSource}; only one whose session has named that index. */
+    /** Asks a migration's target for a piece of the page index that its session named. See {@link IndexSource}. */
     public record GetIndex(String id, long offset, ActorRef<IndexPiece> replyTo) implements Command, ClusterMessage {}
 
-    /** What answers {@link GetIndex}. */
+    /** The response to {@link GetIndex}. */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     public record IndexPiece(byte[] bytes) implements ClusterMessage {}
 
-    /** From here on only this node itself. A worker said that the guest of an outgoing machine stands still. */
+    /** A local notification: a worker reports that the guest of an outgoing migration is paused. */
     public record GuestPaused(String vm) implements Command {}
 
-    /** A worker died, and the VM's machine with it. */
+    /** A local notification: a worker died, and the VM's machine with it. */
     public record MachineLost(String vm, String reason) implements Command {}
 
     private record CoreEvent(Run run, Event event) implements Command {}
 
-    /** What the target of a migration is told of the VM. */
+    /** The VM spec to send to the target is ready. */
     private record Offered(Migrate order, String spec, Throwable failure) implements Command {}
 
     private record Look() implements Command {}
 
-    /** Time to ask a worker how far a round is. */
+    /** A timer tick to poll a worker for the progress of the current round. */
     private record Glance(Attempt attempt) implements Command {}
 
     private record RoundGoes(String attempt, RoundSoFar round) implements Command {}
 
     private record Found(String vm, MachineReport report) implements Command {}
 
-    /** A core at work. */
+    /** A running migration state machine. */
     private static final class Run {
         private final MigrationCore core;
         private final String vm;
@@ -135,7 +135,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             this.source = source;
         }
 
-        /** The key of a timer that ends with it. */
+        /** Returns the key of a timer that is cancelled when the migration finishes. */
         Object timer(String name) {
             Object key = Map.entry(this, name);
             timers.add(key);
@@ -164,7 +164,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             Supplier<Set<String>> localVms,
             MigrationLimits limits) {
         super(context);
-        // Behind timers the class is not found by itself, and its lines would go where the library's go.
+        // Inside withTimers, Pekko cannot infer the logger name, and would log under its own.
         context.setLoggerName(Migrations.class);
         this.me = context.getSelf();
         this.timers = timers;
@@ -178,12 +178,12 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     /**
-     * The migrations of a host.
+     * Creates the actor.
      *
      * @param self the host's id
-     * @param peers finds the migrations of another host
-     * @param localVms names of the VMs of which this host holds anything; read again and again for what a dead node
-     *     process left behind
+     * @param peers finds this actor on another host
+     * @param localVms the names of the VMs that have any state on this host; polled to find migrations that a
+     *     crashed node left unfinished
      */
     public static Behavior<Command> create(
             String self,
@@ -253,11 +253,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             return this;
         }
         m.replyTo().tell(new Answer(null, ""));
-        return feed(run, new Event.Cancel("it was cancelled"));
+        return feed(run, new Event.Cancel("the migration was cancelled"));
     }
 
     private static Answer underWay(String vm) {
-        return new Answer(ErrorCode.CONFLICT, "VM " + vm + " is being migrated already: wait until that is over");
+        return new Answer(ErrorCode.CONFLICT, "VM " + vm + " is already being migrated: wait for that migration to finish");
     }
 
     private Behavior<Command> onGetProgress(GetProgress m) {
@@ -298,7 +298,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             case NEW_TARGET -> begin(MigrationTargetCore.answering(message, limits), attempt.vm(), attempt.id(), false);
             case RECOVER_TARGET ->
                 begin(MigrationTargetCore.recover(attempt, limits), attempt.vm(), attempt.id(), false);
-            case DROP -> getContext().getLog().debug("no migration for {}", wire.kind());
+            case DROP -> getContext().getLog().debug("dropped a '{}' message that belongs to no running migration", wire.kind());
         }
         return this;
     }
@@ -322,7 +322,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return run == null ? this : feed(run, new Event.WorkerLost(m.reason()));
     }
 
-    /** Level-triggered recovery: whatever a node process that died has left behind is found sooner or later. */
+    /**
+     * Level-triggered recovery: this periodic scan eventually finds every migration that a crashed node left
+     * unfinished.
+     */
     private Behavior<Command> onLook() {
         runs.values().forEach(this::lookAtTarget);
         Set<String> vms = new HashSet<>(localVms.get());
@@ -377,7 +380,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         try {
             return registry.now().get(MigrationRecord.key(vm)).map(e -> MigrationRecord.parse(vm, e.value()));
         } catch (IllegalArgumentException e) {
-            getContext().getLog().warn("the registry's record of a migration cannot be read", e);
+            getContext().getLog().warn("cannot parse a migration record in the cluster state", e);
             return Optional.empty();
         }
     }
@@ -385,7 +388,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> begin(MigrationCore core, String vm, String attempt, boolean source) {
         Run run = new Run(core, vm, attempt, source);
         runs.put(vm, run);
-        getContext().getLog().info("VM {}: {} of migration {}", vm, source ? "source" : "target", attempt);
+        getContext().getLog().info("VM {}: this host is the {} of migration {}", vm, source ? "source" : "target", attempt);
         return feed(run, new Event.Start());
     }
 
@@ -434,7 +437,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         }
     }
 
-    /** Does not apply once the node has entered itself anew: a dead process's abort would else take back a guest that its successor runs. */
+    /**
+     * Makes the transaction fail once the node has registered again. Otherwise a delayed abort from a dead process
+     * could take back a guest that its successor runs.
+     */
     private Txn ofThisProcess(Txn txn) {
         return registry.now()
                 .get(Kind.HOSTS.key(self))
@@ -493,7 +499,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private void finish(Run run, Effect.Finished finished) {
-        getContext().getLog().info("VM {}: migration ended {} {}", run.vm, finished.outcome(), finished.reason());
+        getContext().getLog().info("VM {}: migration finished: {} {}", run.vm, finished.outcome(), finished.reason());
         if (run.source) {
             book.ended(run.attempt, finished);
         }

@@ -24,11 +24,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The indexes of known pages that this host has for VMs which may come to it, the latest of each. They lie in files without names, so none
- * outlives the node, nor a power cut that damages what it tells of. For any thread.
+ * Caches, for each VM that may migrate to this host, the latest index of the memory pages that the host already has.
+ * The indexes are unlinked files, so none survives a node restart, or a power failure that could damage the indexed
+ * pages. Thread-safe.
  */
 final class OfferedIndexes {
-    /** Fits a message between actors. */
+    /** Small enough for one actor message. */
     static final int PIECE_BYTES = 192 << 10;
 
     private static final Logger LOG = LoggerFactory.getLogger(OfferedIndexes.class);
@@ -36,14 +37,14 @@ final class OfferedIndexes {
     private static final int MOST = 128;
     private static final long MOST_BYTES = 128 << 20;
 
-    /** The oldest first. */
+    /** Ordered oldest first. */
     private final Map<String, Made> byVm = new LinkedHashMap<>();
 
     /**
-     * An index as a source is told of it.
+     * The description of an index that is sent to the source.
      *
-     * @param id what it is asked for by
-     * @param key of its {@link KeyedHasher}
+     * @param id the id by which the source requests it
+     * @param key the key of its {@link KeyedHasher}
      */
     record Index(String id, long bytes, String key) {}
 
@@ -51,7 +52,7 @@ final class OfferedIndexes {
 
     private record Version(Object file, long bytes, FileTime changed) {}
 
-    /** That of these files as they are now, which is made unless it is the VM's latest. Blocks. */
+    /** Returns the index of these files, and builds it unless the cached index is still current. Blocks. */
     Index of(String vm, List<Path> files) throws IOException {
         List<Version> versions = versions(files);
         synchronized (this) {
@@ -65,7 +66,7 @@ final class OfferedIndexes {
             KeyedHasher hasher = KeyedHasher.random();
             KnownPages.write(files, hasher, file);
             if (!versions(files).equals(versions)) {
-                throw new IOException("what is kept of VM " + vm + " has changed meanwhile");
+                throw new IOException("the cached memory of VM " + vm + " changed while it was being indexed");
             }
             Index index = new Index(UUID.randomUUID().toString(), Files.size(file), hasher.key());
             return enter(vm, new Made(index, versions, FileChannel.open(file)));
@@ -83,7 +84,7 @@ final class OfferedIndexes {
         return versions;
     }
 
-    /** Of two that were made at once the first stays, since a source may have been told of it. */
+    /** Adds an index. If two were built concurrently, the first is kept, because a source may already know its id. */
     private synchronized Index enter(String vm, Made made) {
         Made before = byVm.get(vm);
         if (before != null && before.of().equals(made.of())) {
@@ -117,7 +118,7 @@ final class OfferedIndexes {
                 .findFirst();
     }
 
-    /** Empty behind the end, and of one that is gone. Blocks. */
+    /** Returns a piece of an index; empty past the end, or if the index was evicted. Blocks. */
     byte[] piece(String id, long offset) {
         Made made = find(id).orElse(null);
         if (made == null || offset < 0 || offset > made.index().bytes()) {
@@ -128,12 +129,12 @@ final class OfferedIndexes {
         try {
             while (piece.hasRemaining()) {
                 if (made.content().read(piece, offset + piece.position()) < 0) {
-                    throw new EOFException("it has become shorter");
+                    throw new EOFException("the index file is truncated");
                 }
             }
             return piece.array();
         } catch (IOException e) {
-            LOG.info("an index of known pages cannot be read: {}", e.toString());
+            LOG.info("cannot read a page index: {}", e.toString());
             return new byte[0];
         }
     }

@@ -32,34 +32,41 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A host's part in sparing migrations the pages that their target has. The target makes an index of them and names that beside
- * its session; the source reads it and hands it to its worker. Whatever goes wrong here, pages are sent. Its files lie in the worker's own
- * folder, out of reach of the VM's QEMU, which could else ask for other VMs' pages.
+ * Lets a live migration skip the memory pages that the target already has. The target indexes those pages and names the
+ * index in its session; the source downloads the index for its worker. After any error here, the pages are simply sent.
+ *
+ * <p>The files are kept in the worker's private directory. Otherwise the VM's QEMU could request the pages of other
+ * VMs.
  */
 public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor blocking) {
     private static final Logger LOG = LoggerFactory.getLogger(PageOffers.class);
     private static final Duration QUICK = Duration.ofSeconds(15);
 
-    /** To send the pages may be quicker than to wait longer. */
+    /** Beyond this time, sending the pages is probably faster than waiting. */
     private static final long PATIENCE_S = 10;
 
-    /** In the JSON of a session, beside its fields: an {@link Index}, and what {@link MigrationOps.Known} takes besides. */
+    /**
+     * Extra fields in a session's JSON: an {@link Index}, and the {@code inPlace} flag of {@link MigrationOps.Known}.
+     */
     private static final String INDEX = "pageIndex";
 
     private static final String IN_PLACE = "pagesInPlace";
-    /** What an older target names instead: an index of BLAKE3 in the ring. */
+    /** The field that an older target sets instead: the id of a BLAKE3 index in the chunk store. */
     private static final String IN_RING = "knownPages";
 
     private static final Offer NONE = new Offer(null, List.of(), null, false);
 
     /**
-     * Files of the target, and their index.
+     * The target's files of reusable pages, and their index.
      *
-     * @param folder has the links among the files
+     * @param folder the directory that holds those of the files that are links
      */
     record Offer(Path folder, List<Path> files, Index index, boolean inPlace) {}
 
-    /** Target: finds the files that are likely to help a VM which is on its way in. That may take longer than to make its machine. */
+    /**
+     * Target: finds the files that probably hold pages of an incoming VM. This may take longer than creating its
+     * machine.
+     */
     CompletionStage<Offer> gather(ResolvedSpec vm, OfferedIndexes indexes) {
         Path folder = left.desk(vm);
         return left.borrowFor(vm)
@@ -68,7 +75,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder, indexes)));
     }
 
-    /** Target: has a stream opened that may name pages of these files, and gives its session with their index. */
+    /** Target: opens a stream that may refer to pages of these files, and returns its session with the index added. */
     CompletionStage<String> receive(
             Offer offer, RemoteMachine machine, BiFunction<List<String>, Boolean, CompletionStage<String>> open) {
         if (offer.index() == null) {
@@ -94,7 +101,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 .toList();
     }
 
-    /** Lets go of one that is not used. */
+    /** Releases an unused offer. */
     void forget(Offer offer) {
         if (offer.index() != null) {
             blocking.execute(() -> delete(offer.folder()));
@@ -115,7 +122,10 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         return new Offer(folder, files, index, left.giveAsRam(vm, files));
     }
 
-    /** Source: keeps the memory of a VM that has left, and makes its index afterwards, so that its way back need not wait for that. */
+    /**
+     * Source: caches the memory of a departed VM. It is indexed in the background, so that a migration back need not
+     * wait for that.
+     */
     CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine, OfferedIndexes indexes) {
         return left.keep(vm, machine)
                 .thenRun(() -> blocking.execute(() -> {
@@ -125,12 +135,14 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                             indexes.of(vm.name(), List.of(copy));
                         }
                     } catch (IOException e) {
-                        LOG.info("what VM {} has left is hashed when it comes back: {}", vm.name(), e.toString());
+                        LOG.info("cannot index the cached memory of VM {}; will retry when the VM returns: {}", vm.name(), e.toString());
                     }
                 }));
     }
 
-    /** Source: reads what the session says of the target's pages, and tells it to a worker once that has started to send. */
+    /**
+     * Source: downloads the index that the session names, and passes it to the worker once that has started sending.
+     */
     CompletionStage<?> send(RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
         JsonNode told = Json.read(session, JsonNode.class);
         if (!told.has(INDEX) && !told.has(IN_RING)) {
@@ -161,7 +173,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         ChunkId root = ChunkId.ofHex(session.path(IN_RING).asText());
         RingTier chunks = ring.get();
         if (ManifestStore.read(root, chunks).sizeBytes() > KnownPages.MOST_BYTES) {
-            throw new IOException("the target's index is too long");
+            throw new IOException("the target's page index is too large");
         }
         chunks.copy(root, index);
         return new MigrationOps.Known(index.toString());
@@ -189,14 +201,14 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     }
 
     private static void sparesNothing(String vm, Throwable why) {
-        LOG.info("VM {} is sent whatever its target has of it: {}", vm, Causes.text(why));
+        LOG.info("VM {}: cannot reuse pages that the target already has, so all pages are sent: {}", vm, Causes.text(why));
     }
 
     private static void delete(Path folder) {
         try {
             FileTree.delete(folder);
         } catch (IOException e) {
-            LOG.warn("{} is left: {}", folder, e.getMessage());
+            LOG.warn("cannot delete {}: {}", folder, e.getMessage());
         }
     }
 }

@@ -7,12 +7,13 @@ import dev.stardust.migration.core.PeerMessage;
 import java.util.Optional;
 
 /**
- * A {@link PeerMessage} on the wire: one flat record, so that a newer version may add kinds that an older one drops.
+ * The wire form of a {@link PeerMessage} between the two hosts of a migration. It is one flat record, so that a newer
+ * version can add kinds that an older version drops.
  *
- * @param kind which message
- * @param text spec, session or reason, by kind
- * @param flag whether a guest was started, for {@code gone}
- * @param phase of the sender, for {@code beat}
+ * @param kind the message type
+ * @param text the spec, session or reason, depending on the kind
+ * @param flag for {@code gone}, whether the guest was started
+ * @param phase for {@code beat}, the sender's phase
  */
 public record PeerWire(String kind, Attempt attempt, String text, boolean flag, String phase)
         implements Migrations.Command, ClusterMessage {
@@ -46,7 +47,7 @@ public record PeerWire(String kind, Attempt attempt, String text, boolean flag, 
         return new PeerWire(kind, message.attempt(), text, false, "");
     }
 
-    /** The message, empty when a newer version sent what this one does not know. */
+    /** Returns the decoded message; empty if this version does not know its kind. */
     Optional<PeerMessage> message() {
         if (attempt == null || kind == null) {
             return Optional.empty();

@@ -10,7 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What users are told of the last migrations that left this host. */
+/** Records the progress of this host's recent outgoing migrations, for clients to query. */
 final class ProgressBook {
     private static final int MAX_ATTEMPTS = 200;
 

@@ -24,7 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
-/** Does a host's part for VMs that leave it. */
+/** Executes the source side's migration commands on this host's workers and files. */
 final class SourceDriver {
     private final HostCopies copies;
 
@@ -56,7 +56,7 @@ final class SourceDriver {
                 .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), HostCopies.QUICK)
                 .exceptionally(failure -> {
                     throw new IllegalStateException(
-                            "its worker limits no bandwidth: if an older Stardust started the VM, restart that once",
+                            "cannot limit the bandwidth: the VM's worker does not support it. If an older Stardust" + " started the VM, restart the VM and try again",
                             failure);
                 });
     }
@@ -76,7 +76,7 @@ final class SourceDriver {
                 : machine.request(MigrationOps.SEALS, Map.of(), HostCopies.QUICK)
                         .exceptionally(failure -> {
                             throw new IllegalStateException(
-                                    "its worker cannot encrypt: if an older Stardust started the VM, restart that once",
+                                    "cannot encrypt the migration: the VM's worker does not support it. If an older Stardust" + " started the VM, restart the VM and try again",
                                     failure);
                         });
         CompletionStage<?> started = able.thenCompose(
@@ -96,7 +96,7 @@ final class SourceDriver {
         return copies.workers
                 .machine(vm)
                 .filter(m -> m.epoch() == epoch)
-                .orElseThrow(() -> new IllegalStateException("VM " + vm + " does not run here at epoch " + epoch));
+                .orElseThrow(() -> new IllegalStateException("VM " + vm + " is not running on this host (expected placement epoch " + epoch + ")"));
     }
 
     private static RuntimeException unslowed(Throwable failure, WorkerCommand.Round round) {
@@ -104,7 +104,7 @@ final class SourceDriver {
                 Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.BAD_REQUEST;
         return round.slowing() != null && unknown
                 ? new IllegalStateException(
-                        "not converging, and its worker slows no guest: raise --max-downtime, or restart the VM once, which an older Stardust started",
+                        "not converging: the guest writes to memory too fast, and its worker cannot throttle it" + " because an older Stardust started the VM. Raise --max-downtime, or restart the VM",
                         failure)
                 : new CompletionException(Causes.of(failure));
     }
@@ -140,12 +140,12 @@ final class SourceDriver {
                             .thenCompose(kept -> machine.place(command.epoch(), ""))
                             .thenCompose(placed -> machine.resume())
                             .thenCompose(runs -> copies.stepIfApplies(
-                                    attempt.vm(), new VmEvent.OutgoingAborted("the migration did not happen"), back));
+                                    attempt.vm(), new VmEvent.OutgoingAborted("the migration was aborted"), back));
                 })
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
-    /** Its guest has ended meanwhile, or the VM was removed. */
+    /** Handles a VM without a machine: its guest has exited in the meantime, or the VM was removed. */
     private CompletionStage<WorkerResult> restsHere(WorkerCommand.ResumeSource command) {
         return copies.lookup(command.attempt().vm())
                 .thenCompose(record -> record.filter(kept -> kept.epoch() < command.epoch())
@@ -153,7 +153,7 @@ final class SourceDriver {
                         .map(back -> copies.vmHost
                                 .save(back)
                                 .thenCompose(saved -> copies.stepIfApplies(
-                                        back.name(), new VmEvent.MachineFailed("its machine is gone"), back)))
+                                        back.name(), new VmEvent.MachineFailed("it stopped running during the migration"), back)))
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .thenApply(done -> new WorkerResult.Ok());
     }

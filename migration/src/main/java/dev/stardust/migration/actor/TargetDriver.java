@@ -26,7 +26,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Does a host's part for VMs that come to it. */
+/** Executes the target side's migration commands on this host's workers and files. */
 final class TargetDriver {
     private final HostCopies copies;
     private final Map<Attempt, CompletableFuture<?>> preparing = new ConcurrentHashMap<>();
@@ -42,7 +42,7 @@ final class TargetDriver {
     }
 
     CompletionStage<byte[]> indexPiece(String id, long offset) {
-        // Not by the threads that block, which may all be waiting for such pieces of the other host.
+        // Not on the blocking pool, whose threads may all be waiting for index pieces from the other host.
         return CompletableFuture.supplyAsync(() -> copies.indexes.piece(id, offset));
     }
 
@@ -64,7 +64,7 @@ final class TargetDriver {
                     if (before.isPresent()
                             || copies.workers.machine(attempt.vm()).isPresent()) {
                         throw new IllegalStateException(
-                                "host " + copies.self + " holds another copy of VM " + attempt.vm());
+                                "host " + copies.self + " already has another copy of VM " + attempt.vm());
                     }
                     return copies.offers
                             .map(pages -> receiveSparing(pages, record, command))
@@ -116,7 +116,7 @@ final class TargetDriver {
                         : CompletableFuture.completedStage(HostCopies.handedOver(reply)));
     }
 
-    /** For operations that there is no need of in a worker so old that it does not know them. */
+    /** Sends an operation that an old worker does not know and does not need. */
     private static CompletionStage<JsonNode> ifKnown(RemoteMachine machine, String operation) {
         return machine.request(operation, Map.of(), HostCopies.QUICK).exceptionally(failure -> {
             if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP) {
@@ -126,12 +126,15 @@ final class TargetDriver {
         });
     }
 
-    /** Written down first: once a guest may have run here nobody takes its VM back. Unsynced: docs/internals/decisions.md. */
+    /**
+     * Records the start before it resumes the guest, because the source must not take back a guest that may have run
+     * here. The record is not synced: see docs/internals/decisions.md.
+     */
     CompletionStage<WorkerResult> resumeTarget(WorkerCommand.ResumeTarget command) {
         Attempt attempt = command.attempt();
         RemoteMachine machine = copies.workers
                 .machine(attempt.vm())
-                .orElseThrow(() -> new IllegalStateException("the machine of VM " + attempt.vm() + " is gone"));
+                .orElseThrow(() -> new IllegalStateException("the incoming copy of VM " + attempt.vm() + " no longer exists"));
         return copies.lookup(attempt.vm())
                 .thenCompose(record -> {
                     VmRecord now = record.orElseThrow(
@@ -147,7 +150,7 @@ final class TargetDriver {
                 })
                 .thenCompose(done -> machine.status())
                 .thenApply(status -> {
-                    // A VM that was still on its way in has not minded what was told of its machine.
+                    // An incoming VM ignores status updates from its machine, so send the current status again.
                     copies.host.tell(new HostActor.MachineTold(
                             new MachineInfo(attempt.vm(), command.epoch(), "", status.phase(), status.reason())));
                     return new WorkerResult.Ok();
@@ -162,7 +165,10 @@ final class TargetDriver {
         }));
     }
 
-    /** Not before its preparation is over, which would leave files behind. A late message of an attempt must not end a VM that rests here. */
+    /**
+     * Discards the incoming copy. Waits for its preparation, which would otherwise leave files behind. A late message
+     * from an attempt must not destroy a stopped VM that belongs here.
+     */
     CompletionStage<WorkerResult> discardIncoming(Attempt attempt) {
         return preparing
                 .getOrDefault(attempt, CompletableFuture.completedFuture(null))

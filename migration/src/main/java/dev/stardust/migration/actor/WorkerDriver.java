@@ -7,36 +7,45 @@ import dev.stardust.migration.core.WorkerResult;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Does what the cores ask of this host's worker processes and files. Nothing here blocks the caller. */
+/**
+ * Executes the commands of the migration state machines on this host's worker processes and files. No method blocks the
+ * caller.
+ */
 public interface WorkerDriver {
-    /** Does it; fails with a text for the user. Every command is idempotent, see {@link WorkerCommand}. */
+    /**
+     * Executes a command; a failure carries a message for the user. Every command is idempotent: see {@link
+     * WorkerCommand}.
+     */
     CompletionStage<WorkerResult> run(WorkerCommand command);
 
     /**
-     * What the target needs to make its machine, as this host made the source's.
+     * Returns the spec from which the target can create a machine that matches the source's.
      *
-     * @param spec what the cluster knows of the VM; the guest may still run as it was before
+     * @param spec the VM's spec in the cluster state; the guest may still be running an earlier spec
      */
     default CompletionStage<String> offered(String vm, String spec) {
         return CompletableFuture.completedFuture(spec);
     }
 
-    /** Has the rounds of a migration that is sending go no faster than that. */
+    /** Limits the bandwidth of an outgoing migration's rounds. */
     default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
-        return CompletableFuture.failedStage(new UnsupportedOperationException("this host limits no bandwidth"));
+        return CompletableFuture.failedStage(new UnsupportedOperationException("this host cannot limit the migration bandwidth"));
     }
 
-    /** How far the round of a migration is that is sending. Fails if its worker is older, or sends no more. */
+    /**
+     * Returns the progress of an outgoing migration's current round. Fails if the worker is too old or has stopped
+     * sending.
+     */
     default CompletionStage<RoundSoFar> soFar(Attempt attempt) {
         return CompletableFuture.completedStage(RoundSoFar.NONE);
     }
 
-    /** As {@link #run} of that command, and pages that the target has are not sent. */
+    /** Like {@link #run}, but skips the pages that the target already has. */
     default CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {
         return run(command);
     }
 
-    /** What this host answers as an {@link IndexSource}. */
+    /** Serves a piece of a page index: see {@link IndexSource}. */
     default CompletionStage<byte[]> indexPiece(String id, long offset) {
         return IndexSource.NONE.piece(id, offset);
     }

@@ -2,15 +2,21 @@ package dev.stardust.migration.core;
 
 import java.util.List;
 
-/** Decides after each round whether another one pays. */
+/**
+ * Decides after each pre-copy round of a live migration whether to copy another round, throttle the guest, pause it for
+ * the final round, or give up.
+ */
 public final class Convergence {
-    /** A page's cost when nothing was sent yet that could be measured: 100 MB/s. */
+    /** The assumed time per page until a round has been measured: 100 MB/s. */
     private static final double DEFAULT_MICROS_PER_PAGE = 41;
 
-    /** A round counts as progress when it leaves less than this share of the least that any round before it left. */
+    /** A round counts as progress if it leaves fewer dirty pages than this fraction of the best earlier round. */
     private static final double PROGRESS = 0.9;
 
-    /** By how many percent a guest is slowed that would else not move: one step more after each round without progress. */
+    /**
+     * The throttling levels, in percent, for a guest that does not converge. Each round without progress advances one
+     * level.
+     */
     private static final List<Integer> STEPS = List.of(50, 75, 90, 97);
 
     private static final int LONGEST_HOLD_MS = 100;
@@ -30,21 +36,21 @@ public final class Convergence {
     }
 
     /**
-     * A decision with what it rests on.
+     * A decision and its basis.
      *
-     * @param estimateMs how long the guest would stand still if it were paused now
-     * @param reason why no more rounds are made, empty for {@code CONTINUE}
-     * @param slowing of the guest in the next round, null for none
+     * @param estimateMs the estimated downtime if the guest were paused now
+     * @param reason why there are no more rounds; empty for {@code CONTINUE}
+     * @param slowing the throttling in the next round; null for none
      */
     public record Decision(Step step, long estimateMs, String reason, Slowing slowing) {
-        /** One that leaves the guest alone. */
+        /** Creates a decision without throttling. */
         public Decision(Step step, long estimateMs, String reason) {
             this(step, estimateMs, reason, null);
         }
     }
 
     /**
-     * Decides what follows the last of the rounds.
+     * Decides what follows the latest round.
      *
      * @param rounds all rounds so far, at least one
      */
@@ -53,7 +59,7 @@ public final class Convergence {
         if (estimateMs <= limits.downtimeGoalMs()) {
             return shrinksStill(rounds, estimateMs)
                     ? new Decision(Step.CONTINUE, estimateMs, "")
-                    : new Decision(Step.FINAL, estimateMs, "the rest fits the downtime goal");
+                    : new Decision(Step.FINAL, estimateMs, "the remaining pages can be sent within the downtime goal");
         }
         int steps = steps(rounds);
         String spent = null;
@@ -75,13 +81,10 @@ public final class Convergence {
         return new Decision(
                 Step.GIVE_UP,
                 estimateMs,
-                "not converging: " + spent + (steps > STEPS.size() ? ", nor with its guest slowed," : "")
-                        + " and the guest would stand still for about " + estimateMs
-                        + " ms, more than the limit of " + limits.downtimeLimitMs()
-                        + " ms; raise --max-downtime, or --downtime-limit-ms of the node it is on, or lower the guest's write rate");
+                "not converging: " + spent + (steps > STEPS.size() ? ", even with the guest throttled," : "") + " and the guest would be paused for about " + estimateMs + " ms, more than the limit of " + limits.downtimeLimitMs() + " ms. Raise --max-downtime (or --downtime-limit-ms of the source node), or lower the" + " guest's write rate");
     }
 
-    /** One more round is short by now, and likely takes more than half off a pause that is still felt. */
+    /** Whether one more short round would probably halve a pause that is still noticeable. */
     private boolean shrinksStill(List<RoundStats> rounds, long estimateMs) {
         int made = rounds.size();
         return made > 1
@@ -91,7 +94,7 @@ public final class Convergence {
                 && steps(rounds) == 0;
     }
 
-    /** How often these rounds have called for a slower guest. */
+    /** Returns how many of these rounds called for more throttling. */
     private int steps(List<RoundStats> rounds) {
         int steps = 0;
         for (int made = 1; made <= rounds.size(); made++) {
@@ -106,7 +109,7 @@ public final class Convergence {
         double microsPerPage = DEFAULT_MICROS_PER_PAGE;
         for (RoundStats round : rounds) {
             long sent = round.sentPages() + round.diskBlocks();
-            // Few pages measure the round's fixed cost, not the bandwidth.
+            // A round with few pages measures its fixed cost, not the bandwidth.
             if (sent >= 64) {
                 microsPerPage = (double) round.micros() / sent;
             }

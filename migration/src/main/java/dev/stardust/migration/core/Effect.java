@@ -2,39 +2,43 @@ package dev.stardust.migration.core;
 
 import dev.stardust.cluster.registry.Txn;
 
-/** What a core wants done. Effects are done in order; their outcomes come back as events. */
+/**
+ * An action that a migration state machine asks its host to perform. Effects are executed in order, and their results
+ * come back as {@link Event}s.
+ */
 public sealed interface Effect {
-    /** Propose the transaction; answers {@link Event.TxnDone} or {@link Event.TxnUnknown}. */
+    /** Submits a transaction. The result is {@link Event.TxnDone} or {@link Event.TxnUnknown}. */
     record CommitTxn(Txn txn) implements Effect {}
 
     /**
-     * Read one key; answers {@link Event.RegistryRead} or {@link Event.RegistryReadFailed}.
+     * Reads one key of the cluster state. The result is {@link Event.RegistryRead} or {@link Event.RegistryReadFailed}.
      *
-     * @param glance whether this host's copy will do, since a transaction checks what was seen; else the read is linearizable
+     * @param glance whether a possibly stale local read is enough, because a transaction checks it later; otherwise
+     *     the read is linearizable
      */
     record ReadRegistry(long readId, String key, boolean glance) implements Effect {
-        /** A linearizable one. */
+        /** Creates a linearizable read. */
         public ReadRegistry(long readId, String key) {
             this(readId, key, false);
         }
     }
 
-    /** Send to the migration actors of another host. */
+    /** Sends a message to the migration actor of another host. */
     record Tell(String host, PeerMessage message) implements Effect {}
 
-    /** Ask this host's worker; answers {@link Event.WorkerDone} or {@link Event.WorkerFailed}. */
+    /** Sends a command to the local worker. The result is {@link Event.WorkerDone} or {@link Event.WorkerFailed}. */
     record Worker(WorkerCommand command) implements Effect {}
 
-    /** Start the timer, or start it anew. */
+    /** Starts or restarts a timer. */
     record SetTimer(String name, long delayMs) implements Effect {}
 
-    /** The user sees a new phase. */
+    /** Reports a new phase to the user. */
     record Report(MigrationPhase phase, String detail) implements Effect {}
 
-    /** The user sees a round. */
+    /** Reports a completed round to the user. */
     record RoundReport(RoundStats stats, Convergence.Decision decision) implements Effect {}
 
-    /** The last effect of every core: drop it, with its timers. */
+    /** The last effect of every state machine. The host then drops it and cancels its timers. */
     record Finished(Outcome outcome, String reason) implements Effect {}
 
     /** How a migration ended, as far as this host knows. */
@@ -43,9 +47,9 @@ public sealed interface Effect {
         MOVED,
         /** The guest runs on the source as before. */
         ABORTED,
-        /** The commit applied, the target lost the guest before it ran, the source runs it again. */
+        /** The commit applied, but the target lost the guest before it ran, so the source runs it again. */
         TAKEN_BACK,
-        /** The guest is lost with a host or a worker. */
+        /** The guest was lost because a host or a worker died. */
         LOST,
         /** There was nothing to do. */
         NOTHING

@@ -3,18 +3,20 @@ package dev.stardust.migration.core;
 import java.util.Optional;
 
 /**
- * What a host holds of a VM, told by its worker and its durable files, not by any memory of the node process.
+ * Describes a host's copy of a VM, for migration recovery. It is built from the worker and the durable files, so it is
+ * also correct after a node restart.
  *
- * @param kind what there is
- * @param attempt the attempt that the copy is tagged with: the source's from {@code StartSend} until it is resumed or
- *     discarded, the target's from {@code PrepareIncoming} until it is discarded or {@code ResumeTarget} is done; empty without one
+ * @param kind the state of the copy
+ * @param attempt the attempt that the copy is tagged with, if any. The source's copy is tagged from {@code
+ *     StartSend} until it is resumed or discarded, and the target's from {@code PrepareIncoming} until it is discarded
+ *     or {@code ResumeTarget} is done.
  */
 public record MachineReport(Kind kind, Optional<Attempt> attempt) {
-    /** What there is. */
+    /** The state of the copy. */
     public enum Kind {
-        /** No copy, and the host's files show that a guest was never started here for the attempt asked about. */
+        /** There is no copy, and the host's files show that the attempt's guest was never started here. */
         NONE,
-        /** No copy, and a guest was or may have been started here for the attempt asked about. */
+        /** There is no copy, but the attempt's guest was or may have been started here. */
         STARTED_AND_GONE,
         /** The guest runs. */
         RUNNING,

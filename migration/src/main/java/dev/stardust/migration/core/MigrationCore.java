@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What both sides share: one transaction and one read under way at most, each repeated until it is answered, and one
- * worker command whose answer counts.
+ * The base class of the source and target state machines of a live migration. It keeps at most one transaction and one
+ * read in flight, and retries each until it gets a response. Only the result of the latest worker command counts.
  *
- * <p>A core is a plain state machine: {@link #on} takes an event and returns what is to be done. It is not thread-safe
- * and knows no clock.
+ * <p>{@link #on} takes an event and returns the effects to execute. The class does no I/O, reads no clock and is not
+ * thread-safe.
  */
 public abstract sealed class MigrationCore permits SourceEnding, MigrationTargetCore {
     static final String BEAT_TIMER = "beat";
@@ -21,7 +21,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
     private static final String READ_TIMER = "read";
     private static final String WORKER_TIMER = "worker";
 
-    /** What the transaction under way is for. */
+    /** The purpose of the transaction in flight. */
     enum Purpose {
         OPEN,
         COMMIT,
@@ -46,12 +46,12 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
         this.phase = phase;
     }
 
-    /** Where the migration is. */
+    /** Returns the current phase. */
     public final MigrationPhase phase() {
         return phase;
     }
 
-    /** Takes one event in and tells what is to be done, in order. A finished core answers nothing. */
+    /** Handles one event and returns the effects to execute, in order. A finished state machine returns none. */
     public final List<Effect> on(Event event) {
         if (!finished) {
             handle(event);
@@ -144,7 +144,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
                 onPlacement(placement, entry.map(Entry::modRevision).orElse(0L));
             }
         } catch (IllegalArgumentException e) {
-            // Nothing may be decided on a record nobody can read: look again until it has been mended.
+            // Never decide on an unreadable record: read it again until it has been repaired.
             emit(new Effect.Report(phase, e.getMessage()));
             setTimer(READ_TIMER, limits.retryMs());
         }
@@ -166,7 +166,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
 
     abstract void onGuestPaused();
 
-    /** {@code unanswered}: the command that was under way, whose answer will not come, or null. */
+    /** {@code unanswered} is the command that was in flight and will get no response, or null. */
     abstract void onWorkerLost(String reason, WorkerCommand unanswered);
 
     abstract void onTargetEnded();
@@ -182,7 +182,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
         emit(new Effect.Report(next, detail));
     }
 
-    /** Proposes a transaction, now and again until it is answered. What was being read is of no interest any more. */
+    /** Submits a transaction, and retries it until it gets a response. Any read in flight is abandoned. */
     final void propose(Purpose why, Txn what) {
         readKey = null;
         txn = what;
@@ -200,17 +200,17 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
         purpose = null;
     }
 
-    /** Reads {@code migrations/VM}. Answers to reads asked for earlier are ignored: they may be older than this wish. */
+    /** Reads {@code migrations/VM}. Responses to earlier reads are ignored, because they may be stale. */
     final void readRecord() {
         read(MigrationRecord.key(vm()), false);
     }
 
-    /** Reads {@code placements/VM}, likewise. */
+    /** Like {@link #readRecord}, for {@code placements/VM}. */
     final void readPlacement() {
         read(Placement.key(vm()), false);
     }
 
-    /** Whether the last read was of this host's copy, which may be old. */
+    /** Whether the last read was local, and so possibly stale. */
     final boolean glanced() {
         return glance;
     }
@@ -223,13 +223,13 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
         setTimer(READ_TIMER, limits.commitTimeoutMs());
     }
 
-    /** Asks the worker; an answer to an earlier command does not count any more. */
+    /** Sends a command to the worker. Responses to earlier commands are ignored from now on. */
     final void worker(WorkerCommand next) {
         command = next;
         emit(new Effect.Worker(next));
     }
 
-    /** Asks the worker the failed command again in a while. */
+    /** Retries the failed worker command after a delay. */
     final void retryWorker() {
         setTimer(WORKER_TIMER, limits.retryMs());
     }

@@ -1,22 +1,24 @@
 package dev.stardust.migration.core;
 
 /**
- * All waiting and giving up of a migration.
+ * The timeouts, retry intervals and convergence limits of a live migration.
  *
- * @param offerResendMs how often the source repeats an offer that is not answered
- * @param beatMs how often each side tells the other that it is there
- * @param peerSilentMs how long one side hears nothing of the other before it proposes the abort
- * @param finalTimeoutMs how long pausing and sending the last pages may take
- * @param commitTimeoutMs how long the paused source waits for the commit before it has the attempt called off
- * @param pollMs how often the waiting source looks into the registry
- * @param askMs how often the source asks a target that has committed for its word
- * @param retryMs pause before a transaction, a read or a worker's command is tried again
- * @param totalTimeoutMs how long all may take until the commit
- * @param maxRounds most rounds while the guest runs
- * @param stalledRounds rounds in a row without progress after which no more are made
- * @param downtimeGoalMs the guest is paused as soon as the rest is estimated to take no longer than this, unless rounds still halve that
- * @param downtimeLimitMs when rounds are used up, the guest is paused if the rest takes no longer than this, else the
- *     migration gives up
+ * @param offerResendMs the interval at which the source repeats an unanswered offer
+ * @param beatMs the heartbeat interval of both sides
+ * @param peerSilentMs how long a side waits without a message from the other before it proposes an abort
+ * @param finalTimeoutMs the timeout for pausing the guest and sending the last pages
+ * @param commitTimeoutMs how long the paused source waits for the commit before it cancels the attempt
+ * @param pollMs the interval at which the waiting source reads the cluster state
+ * @param askMs the interval at which the source asks the target, after the commit, whether the guest runs
+ * @param retryMs the delay before a transaction, a read or a worker command is retried
+ * @param totalTimeoutMs the timeout for everything up to the commit
+ * @param maxRounds the maximum number of rounds while the guest runs
+ * @param stalledRounds the number of consecutive rounds without progress after which the migration counts as
+ *     stalled
+ * @param downtimeGoalMs the guest is paused once the estimated downtime is at most this, unless rounds still halve
+ *     the estimate
+ * @param downtimeLimitMs when the rounds are used up, the guest is paused if the estimated downtime is at most
+ *     this; otherwise the migration is aborted
  */
 public record MigrationLimits(
         long offerResendMs,
@@ -52,12 +54,12 @@ public record MigrationLimits(
         }
     }
 
-    /** Limits for a busy machine on a LAN. */
+    /** Returns limits that suit a busy host on a LAN. */
     public static MigrationLimits defaults() {
         return new MigrationLimits(500, 1_000, 15_000, 20_000, 10_000, 500, 500, 300, 600_000, 30, 3, 8, 1_000);
     }
 
-    /** The same, but for how long the guest may be paused in the end. */
+    /** Returns a copy with a different downtime limit. */
     public MigrationLimits withDowntimeLimit(long limitMs) {
         return with(totalTimeoutMs, downtimeGoalMs, limitMs);
     }
@@ -81,7 +83,7 @@ public record MigrationLimits(
 
     private static void requirePositive(String name, long value) {
         if (value <= 0) {
-            throw new IllegalArgumentException(name + " is " + value + ", must be positive");
+            throw new IllegalArgumentException(name + " must be positive, but is " + value);
         }
     }
 }

@@ -1,10 +1,13 @@
 package dev.stardust.migration.core;
 
-/** Where a migration is, as the user sees it. Source and target walk the same list; not every phase is on both sides. */
+/**
+ * The phase of a live migration, as the user sees it. Source and target share this list, but some phases occur on only
+ * one side.
+ */
 public enum MigrationPhase {
-    /** After a node restart: the registry and the worker are asked what became of an attempt. */
+    /** After a node restart, the cluster state and the worker are queried for the state of an attempt. */
     RECOVERING,
-    /** The source opens the attempt in the registry; the target checks that it is open. */
+    /** The source records the attempt as open in the cluster state, and the target checks that record. */
     OPENING,
     /** The target fetches base and disk chunks and creates the incoming machine. */
     PREPARING,
@@ -14,13 +17,16 @@ public enum MigrationPhase {
     PAUSING,
     /** The guest is paused; last pages, last disk blocks and the device state go to the target. */
     FINAL,
-    /** The target has applied and fsynced everything and proposes the commit, mostly with the guest running; the source waits to see it. */
+    /**
+     * The target has applied and synced everything and proposes the commit, usually with the guest already running. The
+     * source waits for the commit.
+     */
     COMMITTING,
-    /** The commit applied: the target resumes the guest, the source waits for its word. */
+    /** The commit applied. The target resumes the guest, and the source waits for its confirmation. */
     RESUMING,
-    /** The commit applied, the target never ran the guest and has lost it: the source takes the VM back. */
+    /** The commit applied, but the target lost the guest before it ran. The source takes the VM back. */
     TAKING_BACK,
-    /** The abort is proposed, or applied and the guest is made to run on the source again. */
+    /** The abort is being proposed, or has applied and the guest is being resumed on the source. */
     ABORTING,
     /** A copy that is no longer needed is destroyed: the source's after a move, the target's after an abort. */
     DISCARDING,
@@ -31,7 +37,7 @@ public enum MigrationPhase {
     /** The VM was lost with a host or a worker. */
     FAILED;
 
-    /** Whether nothing more will happen. */
+    /** Whether the migration has finished. */
     public boolean isFinal() {
         return this == DONE || this == ABORTED || this == FAILED;
     }

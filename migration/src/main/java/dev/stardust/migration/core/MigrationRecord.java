@@ -5,18 +5,18 @@ import dev.stardust.vm.catalog.Kind;
 import java.util.Locale;
 
 /**
- * The value of {@code migrations/VM}: the last attempt to move the VM and what became of it. Commit and abort compete
- * for an open record; exactly one applies.
+ * The cluster state record {@code migrations/VM}: the latest attempt to migrate a VM, and its state. Commit and abort
+ * compete for an open record, and exactly one of them applies.
  */
 public record MigrationRecord(Attempt attempt, State state) {
-    /** What became of an attempt. */
+    /** The state of an attempt. */
     public enum State {
         OPEN,
         COMMITTED,
         ABORTED
     }
 
-    /** The registry's key of a VM's record. */
+    /** Returns the cluster state key of a VM's record. */
     public static String key(String vm) {
         return Kind.MIGRATIONS.key(vm);
     }
@@ -32,9 +32,9 @@ public record MigrationRecord(Attempt attempt, State state) {
     }
 
     /**
-     * Reads a registry value.
+     * Parses a stored record.
      *
-     * @throws IllegalArgumentException when the text is not such a record; the message names the field
+     * @throws IllegalArgumentException if the text is not a valid record; the message names the field
      */
     public static MigrationRecord parse(String vm, String json) {
         JsonNode node = RecordJson.parse(key(vm), json);

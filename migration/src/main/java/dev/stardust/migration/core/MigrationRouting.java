@@ -3,33 +3,37 @@ package dev.stardust.migration.core;
 import java.util.Optional;
 
 /**
- * Which core a host needs. A host has at most one core a VM; whoever hosts the cores follows these two functions, at
- * each message, and for each VM when the node has started and again every few seconds.
+ * Decides when a host must create a migration state machine for a VM, and which kind. A host has at most one per VM.
+ * The host calls {@code route} for each message from a peer, and {@code recovery} for each VM at startup and every few
+ * seconds.
  */
 public final class MigrationRouting {
     private MigrationRouting() {}
 
     /** What to do with a message for a VM. */
     public enum Route {
-        /** Give it to the core that is there. */
+        /** Deliver it to the existing state machine. */
         TO_CORE,
-        /** Make {@link MigrationTargetCore#answering}. */
+        /** Create one with {@link MigrationTargetCore#answering}. */
         NEW_TARGET,
-        /** Make {@link MigrationTargetCore#recover}; it answers the question by itself. */
+        /** Create one with {@link MigrationTargetCore#recover}, which then reports to the source on its own. */
         RECOVER_TARGET,
         DROP
     }
 
-    /** What to recover. */
+    /** Which side to recover. */
     public enum Recovery {
         NONE,
-        /** Make {@link MigrationSourceCore#recover}. */
+        /** Recover with {@link MigrationSourceCore#recover}. */
         SOURCE,
-        /** Make {@link MigrationTargetCore#recover} with the report's attempt. */
+        /** Recover with {@link MigrationTargetCore#recover} and the report's attempt. */
         TARGET
     }
 
-    /** As the other; and a host that hears that a VM was taken back from it clears away what it had got. */
+    /**
+     * Like {@link #route(PeerMessage, boolean)}, but a target that learns of an abort also recovers, in order to
+     * discard its copy.
+     */
     public static Route route(String self, PeerMessage message, boolean hasCore) {
         return !hasCore
                         && message instanceof PeerMessage.Aborted
@@ -51,10 +55,10 @@ public final class MigrationRouting {
     }
 
     /**
-     * Whether something was left behind.
+     * Decides whether an unfinished migration needs recovery.
      *
-     * @param record what this node has applied of {@code migrations/VM}; may be stale, the recovering core reads again
-     * @param local what the host holds of the VM
+     * @param record the local value of {@code migrations/VM}; it may be stale, so the recovery reads it again
+     * @param local the host's copy of the VM
      */
     public static Recovery recovery(
             String self, Optional<MigrationRecord> record, MachineReport local, boolean hasCore) {

@@ -15,11 +15,14 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The side that runs the guest when the migration begins.
- *
- * <p>Its rules: a failure before the guest is handed over ends in a proposed abort, and afterwards only the target proposes one while it lives; the guest is resumed only after the abort was
- * seen to apply; the paused copy is kept until the target has said that it started the guest; the VM is taken back only
- * after the target has said that it never did and holds no copy.
+ * The state machine of a live migration's source host. It follows these rules:
+ * <ul>
+ * <li>A failure before the guest is handed over leads to a proposed abort. After the handover, only the target proposes
+ * an abort, unless the target has died.
+ * <li>The guest is resumed only after the abort is known to have applied.
+ * <li>The paused copy is kept until the target confirms that it started the guest.
+ * <li>The VM is taken back only after the target confirms that it never started the guest and has no copy.
+ * </ul>
  */
 public final class MigrationSourceCore extends SourceEnding {
     private static final String OFFER_TIMER = "offer";
@@ -35,7 +38,7 @@ public final class MigrationSourceCore extends SourceEnding {
     private long openRevision;
     private boolean openRefused;
 
-    /** Whether the attempt is being opened on what this host's copy of the registry says. */
+    /** Whether the attempt is being opened from local, possibly stale reads of the cluster state. */
     private boolean trusting = true;
 
     private Handover handover;
@@ -43,7 +46,7 @@ public final class MigrationSourceCore extends SourceEnding {
     /** Whether the target may run the guest before the commit. */
     private enum Handover {
         NO,
-        /** The worker knows. */
+        /** Only the worker knows. */
         UNKNOWN,
         YES
     }
@@ -56,17 +59,17 @@ public final class MigrationSourceCore extends SourceEnding {
         this.handover = recovering ? Handover.UNKNOWN : Handover.NO;
     }
 
-    /** A new attempt to move a VM that runs here; {@code spec} is passed on to the target's worker unread. */
+    /** Starts a new attempt to migrate a local VM. {@code spec} is passed to the target's worker unparsed. */
     public static MigrationSourceCore start(Attempt attempt, String spec, MigrationLimits limits) {
         return new MigrationSourceCore(attempt.source(), attempt.vm(), attempt, spec, limits, MigrationPhase.OPENING);
     }
 
-    /** Ends whatever attempt a node process that died has left behind on this host. */
+    /** Finishes any attempt that a crashed node left unfinished on this host. */
     public static MigrationSourceCore recover(String self, String vm, MigrationLimits limits) {
         return new MigrationSourceCore(self, vm, null, "", limits, MigrationPhase.RECOVERING);
     }
 
-    /** The attempt; empty only while a restarted node looks for it. */
+    /** Returns the attempt; empty only while a restarted node is looking for it. */
     public Optional<Attempt> attempt() {
         return Optional.ofNullable(attempt);
     }
@@ -82,7 +85,7 @@ public final class MigrationSourceCore extends SourceEnding {
         }
     }
 
-    // ---- the registry answers ----
+    // ---- responses from the cluster state ----
 
     @Override
     void onPlacement(Optional<Placement> placement, long revision) {
@@ -110,7 +113,7 @@ public final class MigrationSourceCore extends SourceEnding {
             }
             case ABORTING, RECOVERING -> settle(placement);
             default -> {
-                // Asked for in a phase that is over.
+                // A late response from an earlier phase.
             }
         }
     }
@@ -134,7 +137,7 @@ public final class MigrationSourceCore extends SourceEnding {
             case ABORTING, RECOVERING -> {
                 adoptRecord();
                 if (attempt == null) {
-                    finish(MigrationPhase.ABORTED, Outcome.NOTHING, "no attempt of this host");
+                    finish(MigrationPhase.ABORTED, Outcome.NOTHING, "this host has no migration to recover");
                 } else if (isOpen(read)) {
                     // A restarted node learns the open record's revision only here.
                     openRevision = revision;
@@ -144,7 +147,7 @@ public final class MigrationSourceCore extends SourceEnding {
                 }
             }
             default -> {
-                // Asked for in a phase that is over.
+                // A late response from an earlier phase.
             }
         }
     }
@@ -185,10 +188,10 @@ public final class MigrationSourceCore extends SourceEnding {
             return;
         }
         MigrationRecord previous = record.get();
-        // Also one that a dead node process has left: its guest may have been handed over, which its recovery finds
-        // out.
+        // Do not replace even a crashed node's attempt: its guest may have been handed over, and only its recovery can
+        // find that out.
         if (previous.state() == MigrationRecord.State.OPEN) {
-            notOpened("VM " + vm() + " is being moved by " + previous.attempt().source());
+            notOpened("VM " + vm() + " is already being migrated from " + previous.attempt().source());
         } else {
             propose(Purpose.OPEN, MigrationTxns.open(attempt, placementRevision, OptionalLong.of(revision)));
         }
@@ -205,13 +208,13 @@ public final class MigrationSourceCore extends SourceEnding {
         }
     }
 
-    /** The registry may have forgotten that it applied the transaction at an earlier try. */
+    /** An earlier try may have applied, although the cluster state no longer remembers its request id. */
     private void afterOpenRefused(long revision) {
         if (isOpen(record)) {
             openRevision = revision;
             opened();
         } else {
-            notOpened("VM " + vm() + " was moved, or another migration of it began, meanwhile; try again");
+            notOpened("VM " + vm() + " has moved, or another migration of it has started: try again");
         }
     }
 
@@ -232,7 +235,7 @@ public final class MigrationSourceCore extends SourceEnding {
         setTimer(OFFER_TIMER, limits.offerResendMs());
     }
 
-    // ---- ways out ----
+    // ---- aborting ----
 
     private void abort(String reason) {
         if (phase() == MigrationPhase.OPENING && abortReason.isEmpty()) {
@@ -243,7 +246,7 @@ public final class MigrationSourceCore extends SourceEnding {
         }
     }
 
-    /** Ends the open attempt, or has the target end it. */
+    /** Aborts the open attempt, or asks the target to close it. */
     private void close() {
         switch (handover) {
             case NO -> proposeAbort();
@@ -252,7 +255,7 @@ public final class MigrationSourceCore extends SourceEnding {
                 worker(new Withdraw(attempt));
             }
             case YES -> {
-                enter(MigrationPhase.COMMITTING, "its guest may run on the target, whose word is awaited");
+                enter(MigrationPhase.COMMITTING, "the guest may be running on the target; waiting for the target's response");
                 poll();
             }
         }
@@ -260,7 +263,7 @@ public final class MigrationSourceCore extends SourceEnding {
 
     private void poll() {
         if (handover == Handover.YES) {
-            // The second is for an older target that was restarted.
+            // The Ask is for a restarted target of an older version.
             tell(attempt.target(), new PeerMessage.Aborted(attempt, abortReason));
             tell(attempt.target(), new PeerMessage.Ask(attempt));
         }
@@ -272,7 +275,7 @@ public final class MigrationSourceCore extends SourceEnding {
     void onTargetEnded() {
         if (phase() == MigrationPhase.COMMITTING && handover == Handover.YES) {
             handover = Handover.NO;
-            abort("its target has died");
+            abort("the target host died");
         }
     }
 
@@ -281,7 +284,7 @@ public final class MigrationSourceCore extends SourceEnding {
         propose(Purpose.ABORT, MigrationTxns.abort(attempt, openRevision, self));
     }
 
-    // ---- the worker answers ----
+    // ---- responses from the worker ----
 
     @Override
     void onWorkerDone(WorkerCommand done, WorkerResult result) {
@@ -317,9 +320,9 @@ public final class MigrationSourceCore extends SourceEnding {
     private void inspected(MachineReport report) {
         switch (report.kind()) {
             case RUNNING, PAUSED -> attempt = report.attempt().orElse(null);
-            default -> lostReason = "this host holds no copy of VM " + vm() + " any more";
+            default -> lostReason = "the source host no longer has a copy of VM " + vm();
         }
-        abortReason = "the node process was restarted";
+        abortReason = "the source node was restarted";
         readRecord();
     }
 
@@ -381,12 +384,12 @@ public final class MigrationSourceCore extends SourceEnding {
         }
     }
 
-    // ---- the target, the user and the clock ----
+    // ---- peer messages, cancellation and timers ----
 
     @Override
     void onPeer(PeerMessage message) {
         if (attempt != null && message.attempt().follows(attempt) && committedOrMayBe()) {
-            discard(Outcome.MOVED, ""); // It is sent back already, so it ran there.
+            discard(Outcome.MOVED, ""); // The target is already migrating the VM back, so the VM ran there.
         }
         if (!message.attempt().equals(attempt)) {
             return;
@@ -400,9 +403,9 @@ public final class MigrationSourceCore extends SourceEnding {
                 worker(new StartSend(attempt, accepted.session()));
             }
         } else if (message instanceof PeerMessage.Refused refused) {
-            abort(attempt.target() + " refused: " + refused.reason());
+            abort("target host " + attempt.target() + " refused: " + refused.reason());
         } else if (message instanceof PeerMessage.Aborted aborted) {
-            abort(attempt.target() + " gave up: " + aborted.reason());
+            abort("target host " + attempt.target() + " gave up: " + aborted.reason());
         } else if (message instanceof PeerMessage.Running && committedOrMayBe()) {
             discard(Outcome.MOVED, "");
         } else if (message instanceof PeerMessage.Gone gone && committedOrMayBe()) {
@@ -429,13 +432,13 @@ public final class MigrationSourceCore extends SourceEnding {
                     setTimer(BEAT_TIMER, limits.beatMs());
                 }
             }
-            case SILENT_TIMER -> abort(attempt.target() + " was silent for " + limits.peerSilentMs() + " ms");
-            case TOTAL_TIMER -> abort("not done within " + limits.totalTimeoutMs() + " ms");
+            case SILENT_TIMER -> abort("target host " + attempt.target() + " did not respond for " + limits.peerSilentMs() + " ms");
+            case TOTAL_TIMER -> abort("the migration timed out after " + limits.totalTimeoutMs() + " ms");
             case FINAL_TIMER -> {
                 if (pausingOrFinal()) {
                     abort("the last pages were not sent within " + limits.finalTimeoutMs() + " ms");
                 } else if (phase() == MigrationPhase.COMMITTING) {
-                    abort("no commit within " + limits.commitTimeoutMs() + " ms of the last page");
+                    abort("the target did not commit the migration within " + limits.commitTimeoutMs() + " ms of the last page");
                 }
             }
             case POLL_TIMER -> {

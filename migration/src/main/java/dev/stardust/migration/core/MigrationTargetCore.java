@@ -11,11 +11,14 @@ import dev.stardust.vm.catalog.Placement;
 import java.util.Optional;
 
 /**
- * The side that shall run the guest.
- *
- * <p>Its rules: the commit is proposed only when everything is applied and on stable storage; the guest runs only after it was handed over,
- * or the commit was seen to apply; the abort is proposed only when no guest runs or will; a copy is destroyed only after the attempt was seen
- * to be closed; "never started here" is said only when the commit was seen and afterwards the host was found to hold no copy.
+ * The state machine of a live migration's target host. It follows these rules:
+ * <ul>
+ * <li>The commit is proposed only when everything is applied and on stable storage.
+ * <li>The guest runs only after it was handed over, or after the commit is known to have applied.
+ * <li>An abort is proposed only if no guest runs here or can start to.
+ * <li>A copy is destroyed only after the attempt is known to be closed.
+ * <li>"Never started here" is reported only if the host was found to have no copy after the commit was seen.
+ * </ul>
  */
 public final class MigrationTargetCore extends MigrationCore {
     private static final String RESUME_TIMER = "resume";
@@ -30,19 +33,19 @@ public final class MigrationTargetCore extends MigrationCore {
     private long placementRevision;
     private String session = "";
 
-    /** Why the attempt ends here; empty while nothing speaks against the move. */
+    /** Why the attempt is being aborted; empty otherwise. */
     private String abortReason = "";
 
-    /** Why the copy is gone; empty while there is one, or none yet. */
+    /** Why the local copy was lost; empty unless it was. */
     private String lostReason = "";
 
     /** Set when the commit was seen. */
     private boolean committed;
 
-    /** Set when the source has said that the attempt is open. */
+    /** Set when the source has reported that the attempt is open. */
     private boolean offered;
 
-    /** Set while the attempt is open and the guest is known to run here: only the commit may follow. */
+    /** Set while the attempt is open and the guest is known to run here. Only a commit may follow. */
     private boolean ahead;
 
     private MigrationTargetCore(Attempt attempt, String spec, MigrationLimits limits, MigrationPhase phase) {
@@ -52,7 +55,7 @@ public final class MigrationTargetCore extends MigrationCore {
         this.recovering = phase == MigrationPhase.RECOVERING;
     }
 
-    /** Answers an offer. */
+    /** Creates the state machine for an offer. */
     public static MigrationTargetCore start(PeerMessage.Offer offer, MigrationLimits limits) {
         MigrationTargetCore core =
                 new MigrationTargetCore(offer.attempt(), offer.spec(), limits, MigrationPhase.OPENING);
@@ -60,14 +63,14 @@ public final class MigrationTargetCore extends MigrationCore {
         return core;
     }
 
-    /** Answers a message that {@link MigrationRouting} makes a new target for. */
+    /** Creates the state machine for a message that {@link MigrationRouting} routes to a new target. */
     public static MigrationTargetCore answering(PeerMessage message, MigrationLimits limits) {
         return message instanceof PeerMessage.Announce announced
                 ? new MigrationTargetCore(announced.attempt(), announced.spec(), limits, MigrationPhase.OPENING)
                 : start((PeerMessage.Offer) message, limits);
     }
 
-    /** Ends an attempt that a node process that died has left behind on this host, or that the source asks about. */
+    /** Finishes an attempt that a crashed node left unfinished on this host, or that the source asks about. */
     public static MigrationTargetCore recover(Attempt attempt, MigrationLimits limits) {
         return new MigrationTargetCore(attempt, "", limits, MigrationPhase.RECOVERING);
     }
@@ -84,7 +87,7 @@ public final class MigrationTargetCore extends MigrationCore {
     @Override
     void begin() {
         if (recovering) {
-            abortReason = "the target's node process was restarted";
+            abortReason = "the target node was restarted";
             readRecord();
         } else {
             enter(MigrationPhase.OPENING, "");
@@ -93,7 +96,7 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
-    // ---- the registry answers ----
+    // ---- responses from the cluster state ----
 
     @Override
     void onRecord(Optional<MigrationRecord> record, long revision) {
@@ -110,7 +113,7 @@ public final class MigrationTargetCore extends MigrationCore {
                 if (state == MigrationRecord.State.OPEN) {
                     acceptIfReady();
                 } else {
-                    abort("the attempt is not open in the registry");
+                    abort("the cluster state no longer lists this migration as in progress");
                 }
             }
             case RECOVERING, ABORTING, COMMITTING -> {
@@ -121,7 +124,7 @@ public final class MigrationTargetCore extends MigrationCore {
                 }
             }
             default -> {
-                // Asked for in a phase that is over.
+                // A late response from an earlier phase.
             }
         }
     }
@@ -134,7 +137,7 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
-    /** Whether this host, as the owner that it became by this attempt, has begun to move the VM on: so it ran here. */
+    /** Whether this host has started the VM's next migration, which proves that the VM ran here after this attempt. */
     private boolean movesOn(Optional<MigrationRecord> record) {
         return record.filter(next -> next.attempt().follows(attempt)).isPresent();
     }
@@ -149,7 +152,7 @@ public final class MigrationTargetCore extends MigrationCore {
             } else if (glanced()) {
                 readPlacement();
             } else {
-                refuse("VM " + attempt.vm() + " is not placed on " + attempt.source() + " at epoch " + attempt.epoch());
+                refuse("VM " + attempt.vm() + " is no longer assigned to " + attempt.source() + " (expected placement epoch " + attempt.epoch() + ")");
             }
         } else if (atSource && ahead) {
             placementRevision = revision;
@@ -179,7 +182,7 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
-    /** The record is read meanwhile, or even written. */
+    /** Prepares the machine while the migration record is still being read, or even written. */
     private void prepare() {
         enter(MigrationPhase.PREPARING, "");
         setTimer(SILENT_TIMER, limits.peerSilentMs());
@@ -215,7 +218,7 @@ public final class MigrationTargetCore extends MigrationCore {
         finish(MigrationPhase.ABORTED, Outcome.ABORTED, reason);
     }
 
-    /** Before the commit is proposed anything may end the attempt; afterwards the registry alone decides. */
+    /** Any failure may abort the attempt until the commit is proposed. After that, only the cluster state decides. */
     private void abort(String reason) {
         if (phase() == MigrationPhase.PREPARING || phase() == MigrationPhase.ROUNDS) {
             abortReason = reason;
@@ -233,7 +236,7 @@ public final class MigrationTargetCore extends MigrationCore {
         worker(new ResumeTarget(attempt, attempt.epoch() + 1));
     }
 
-    /** The commit applied: what this host holds decides. Asked after the commit was seen, so "no copy" is final. */
+    /** Inspects the local copy. The commit was seen before this, so a result of "no copy" is final. */
     private void inspect() {
         enter(MigrationPhase.RESUMING, "");
         worker(new Inspect(attempt.vm(), attempt.id()));
@@ -249,7 +252,7 @@ public final class MigrationTargetCore extends MigrationCore {
         finish(MigrationPhase.FAILED, Outcome.LOST, reason);
     }
 
-    // ---- the worker answers ----
+    // ---- responses from the worker ----
 
     @Override
     void onWorkerDone(WorkerCommand done, WorkerResult result) {
@@ -261,7 +264,7 @@ public final class MigrationTargetCore extends MigrationCore {
             if (runs) {
                 tell(attempt.source(), new PeerMessage.Beat(attempt, MigrationPhase.RESUMING));
             }
-            enter(MigrationPhase.COMMITTING, runs ? "while its guest runs" : "");
+            enter(MigrationPhase.COMMITTING, runs ? "while the guest is already running" : "");
             commit();
         } else if (done instanceof Withdraw && result instanceof WorkerResult.HandedOver handed) {
             withdrawn(handed.yes());
@@ -274,7 +277,10 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
-    /** Not before the attempt was seen open: an earlier core may have called it off, and a guest that comes may run. */
+    /**
+     * Accepts only after the attempt was seen open: an earlier state machine may have aborted it, and an incoming guest
+     * may start to run.
+     */
     private void acceptIfReady() {
         if (phase() == MigrationPhase.PREPARING && !session.isEmpty() && openRevision != 0) {
             enter(MigrationPhase.ROUNDS, "");
@@ -289,7 +295,7 @@ public final class MigrationTargetCore extends MigrationCore {
 
     private void inspected(MachineReport report) {
         switch (report.kind()) {
-            // However often it failed: this may be the only copy left, so it is never given up.
+            // Retry however often it failed, because this may be the only copy left.
             case HELD -> resume();
             case RUNNING -> {
                 if (report.attempt().equals(Optional.of(attempt))) {
@@ -298,9 +304,9 @@ public final class MigrationTargetCore extends MigrationCore {
                     running();
                 }
             }
-            case STARTED_AND_GONE -> gone(true, lostOr("the copy here was lost after it had been started"));
-            case NONE -> gone(false, lostOr("the copy here was lost before it was started"));
-            // A partial copy was never committed on, and a paused one is on its way to a third host.
+            case STARTED_AND_GONE -> gone(true, lostOr("the target's copy was lost after it was started"));
+            case NONE -> gone(false, lostOr("the target's copy was lost before it was started"));
+            // A partial copy cannot belong to the commit. A paused copy is already migrating to another host.
             case INCOMING -> discardIncoming();
             case PAUSED -> running();
         }
@@ -312,7 +318,7 @@ public final class MigrationTargetCore extends MigrationCore {
 
     private void discarded() {
         if (committed) {
-            gone(false, lostOr("the copy here was not complete"));
+            gone(false, lostOr("the target's copy was incomplete"));
         } else {
             tell(attempt.source(), new PeerMessage.Aborted(attempt, abortReason));
             finish(MigrationPhase.ABORTED, Outcome.ABORTED, abortReason);
@@ -339,7 +345,7 @@ public final class MigrationTargetCore extends MigrationCore {
 
     @Override
     void onTargetEnded() {
-        // Only a source hears that.
+        // Only a source gets this event.
     }
 
     @Override
@@ -350,11 +356,11 @@ public final class MigrationTargetCore extends MigrationCore {
         lostReason = reason;
         switch (phase()) {
             case PREPARING, ROUNDS -> abort(reason);
-            // Whether the guest was started before its worker died is in the host's files.
+            // The host's files record whether the guest was started before its worker died.
             case RESUMING -> inspect();
             case DISCARDING -> discarded();
             default -> {
-                // Else the registry's answer decides what there is to say.
+                // Otherwise the response from the cluster state decides what to report.
                 if (unanswered instanceof Withdraw) {
                     worker(unanswered);
                 }
@@ -362,13 +368,13 @@ public final class MigrationTargetCore extends MigrationCore {
         }
     }
 
-    // ---- the source, the user and the clock ----
+    // ---- peer messages, cancellation and timers ----
 
     @Override
     void onPeer(PeerMessage message) {
         if (!message.attempt().equals(attempt)) {
             if (message instanceof PeerMessage.Offer) {
-                abort("the source began another attempt");
+                abort("the source started another migration attempt");
             }
             return;
         }
@@ -403,7 +409,7 @@ public final class MigrationTargetCore extends MigrationCore {
                 setTimer(BEAT_TIMER, limits.beatMs());
             }
             case RESUME_TIMER -> inspect();
-            case SILENT_TIMER -> abort(attempt.source() + " was silent for " + limits.peerSilentMs() + " ms");
+            case SILENT_TIMER -> abort("source host " + attempt.source() + " did not respond for " + limits.peerSilentMs() + " ms");
             default -> throw new IllegalArgumentException("unknown timer " + name);
         }
     }

@@ -8,18 +8,18 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * The four transactions of an attempt.
+ * Builds the four cluster state transactions of a migration attempt: open, commit, abort and take-back.
  *
- * <p>Each names the revisions that its proposer saw, so that once a condition is false it stays false: a retry, also
- * one after a restart and under the same request id, can never apply to something newer.
+ * <p>Each is conditional on the revisions that its proposer saw, so a false condition stays false. A retry can never
+ * apply to newer state, even after a restart and with the same request id.
  */
 final class MigrationTxns {
     private MigrationTxns() {}
 
     /**
-     * The VM is still placed as seen and no other attempt has been written meanwhile.
+     * Opens the attempt, if the placement is unchanged and no other attempt was recorded in the meantime.
      *
-     * @param previousRevision revision of the closed record that is replaced, empty when there was none
+     * @param previousRevision the revision of the closed record to replace; empty if there was none
      */
     static Txn open(Attempt attempt, long placementRevision, OptionalLong previousRevision) {
         String record = MigrationRecord.key(attempt.vm());
@@ -32,7 +32,7 @@ final class MigrationTxns {
                 List.of(put(attempt, MigrationRecord.State.OPEN)));
     }
 
-    /** The attempt is still open and the VM still placed as seen: the target owns it from here on. */
+    /** Assigns the VM to the target, if the attempt is still open and the placement is unchanged. */
     static Txn commit(Attempt attempt, long openRevision, long placementRevision) {
         return new Txn(
                 requestId(attempt, "commit/" + openRevision + "/" + placementRevision),
@@ -44,7 +44,7 @@ final class MigrationTxns {
                         put(attempt, MigrationRecord.State.COMMITTED)));
     }
 
-    /** The attempt is still open: nothing moves. */
+    /** Aborts the attempt if it is still open. The placement stays unchanged. */
     static Txn abort(Attempt attempt, long openRevision, String proposer) {
         return new Txn(
                 requestId(attempt, "abort/" + proposer + "/" + openRevision),
@@ -52,7 +52,7 @@ final class MigrationTxns {
                 List.of(put(attempt, MigrationRecord.State.ABORTED)));
     }
 
-    /** The VM is still placed on the target, which has said that it never ran it and has lost it. */
+    /** Assigns the VM back to the source, after the target reported that it lost the VM without running it. */
     static Txn takeBack(Attempt attempt, long placementRevision) {
         return new Txn(
                 requestId(attempt, "take-back/" + placementRevision),

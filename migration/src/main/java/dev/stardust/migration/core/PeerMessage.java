@@ -1,40 +1,45 @@
 package dev.stardust.migration.core;
 
 /**
- * What the two sides tell each other. Messages may be lost, late, doubled or out of order: each is a request to look,
- * or a fact that stays true.
+ * A message between the source and the target of a live migration. Messages may be lost, delayed, duplicated or
+ * reordered, so each one is either a prompt to check the state or a fact that stays true.
  */
 public sealed interface PeerMessage {
     Attempt attempt();
 
-    /** Source: an {@link Offer} is likely to follow; the target may prepare while the attempt is being opened. */
+    /**
+     * From the source: an {@link Offer} will probably follow, so the target may prepare while the attempt is being
+     * opened.
+     */
     record Announce(Attempt attempt, String spec) implements PeerMessage {}
 
-    /** Source: prepare to take the VM. {@code spec} is opaque to the cores. */
+    /** From the source: prepare to receive the VM. The state machines do not parse {@code spec}. */
     record Offer(Attempt attempt, String spec) implements PeerMessage {}
 
-    /** Target: prepared; {@code session} says how to reach its stream. */
+    /** From the target: it is prepared, and {@code session} describes how to connect to its stream. */
     record Accepted(Attempt attempt, String session) implements PeerMessage {}
 
-    /** Target: will not take it. */
+    /** From the target: it refuses the VM. */
     record Refused(Attempt attempt, String reason) implements PeerMessage {}
 
-    /** Either: still there. A target that says {@code RESUMING} runs the guest. */
+    /** A heartbeat from either side. A target that reports {@code RESUMING} is running the guest. */
     record Beat(Attempt attempt, MigrationPhase phase) implements PeerMessage {}
 
-    /** Source: what became of the guest? */
+    /** From the source: a request for the state of the guest. */
     record Ask(Attempt attempt) implements PeerMessage {}
 
-    /** Target: the commit applied and the guest was started here. */
+    /** From the target: the commit applied and the guest was started. */
     record Running(Attempt attempt) implements PeerMessage {}
 
     /**
-     * Target: the commit applied and there is no copy here.
+     * From the target: the commit applied, but the target has no copy.
      *
-     * @param started whether a guest was or may have been started; if not, the source may take the VM back
+     * @param started whether the guest was or may have been started; if not, the source may take the VM back
      */
     record Gone(Attempt attempt, boolean started, String reason) implements PeerMessage {}
 
-    /** Either: saw that the attempt is aborted. A source that has handed the guest over: wishes that. */
+    /**
+     * From either side: the attempt is aborted. From a source that has handed the guest over, it is a request to abort.
+     */
     record Aborted(Attempt attempt, String reason) implements PeerMessage {}
 }

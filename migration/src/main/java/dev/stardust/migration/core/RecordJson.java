@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
-/** Reading and writing of the registry's small JSON values, with errors that name key and field. */
+/** Reads and writes the JSON of migration records. Its errors name the key and the field. */
 final class RecordJson {
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
@@ -30,7 +30,7 @@ final class RecordJson {
     static String text(String key, JsonNode node, String field) {
         JsonNode value = node.path(field);
         if (!value.isTextual() || value.textValue().isEmpty()) {
-            throw new IllegalArgumentException(key + ": \"" + field + "\" is missing or not a text");
+            throw new IllegalArgumentException(key + ": \"" + field + "\" is missing or not a string");
         }
         return value.textValue();
     }
@@ -38,7 +38,7 @@ final class RecordJson {
     static long number(String key, JsonNode node, String field) {
         JsonNode value = node.path(field);
         if (!value.canConvertToLong() || !value.isIntegralNumber() || value.longValue() < 0) {
-            throw new IllegalArgumentException(key + ": \"" + field + "\" is missing or not a number from 0 on");
+            throw new IllegalArgumentException(key + ": \"" + field + "\" is missing or not a non-negative integer");
         }
         return value.longValue();
     }

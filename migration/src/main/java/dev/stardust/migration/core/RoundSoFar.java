@@ -1,23 +1,23 @@
 package dev.stardust.migration.core;
 
 /**
- * How far the round is that is being sent.
+ * The progress of a live migration's current copy round.
  *
- * @param round its number; 0 before the first
- * @param done pages and disk blocks that were looked at
- * @param total all that the round has to look at
- * @param micros since it began
+ * @param round the round's number; 0 before the first
+ * @param done the pages and disk blocks processed so far
+ * @param total the pages and disk blocks in the round
+ * @param micros the time since the round started
  */
 public record RoundSoFar(int round, long done, long total, long micros) {
-    /** Before any round. */
+    /** The progress before the first round. */
     public static final RoundSoFar NONE = new RoundSoFar(0, 0, 0, 0);
 
-    /** Of its pages and blocks. */
+    /** Returns the percentage of pages and blocks processed. */
     public int percent() {
         return total == 0 ? 0 : (int) (100 * done / total);
     }
 
-    /** How much longer it takes at its pace so far; 0 while nothing is done. */
+    /** Returns the estimated remaining time; 0 until something has been processed. */
     public long leftMs() {
         return done == 0 ? 0 : Math.round((double) micros / done * (total - done) / 1000);
     }

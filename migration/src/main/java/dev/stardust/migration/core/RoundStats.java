@@ -1,19 +1,19 @@
 package dev.stardust.migration.core;
 
 /**
- * What one round did and what it left.
+ * The statistics of one completed copy round of a live migration.
  *
- * @param round number of the round, from 1
- * @param scannedPages dirty pages looked at
- * @param sentPages pages sent with their bytes
- * @param zeroPages pages told to be zero, or known to be zero and left out
- * @param basePages pages told to equal the base that the target holds, or left out because they do
- * @param samePages pages told by reference to another page that the target holds
- * @param unchangedPages pages written with the bytes the target holds already
+ * @param round the round's number, from 1
+ * @param scannedPages dirty pages examined
+ * @param sentPages pages sent with their content
+ * @param zeroPages zero pages, sent as a marker or skipped
+ * @param basePages pages equal to the base that the target has, sent as a marker or skipped
+ * @param samePages pages sent as a reference to another page that the target has
+ * @param unchangedPages dirty pages whose content the target already has
  * @param diskBlocks 4 KiB disk blocks sent
- * @param wireBytes bytes of all frames of the round
- * @param micros how long the round took
- * @param dirtyPages pages and disk blocks found dirty when the round ended: what the next round begins with
+ * @param wireBytes the total size of the round's frames
+ * @param micros the round's duration
+ * @param dirtyPages pages and disk blocks that were dirty at the end, which the next round must send
  */
 public record RoundStats(
         int round,

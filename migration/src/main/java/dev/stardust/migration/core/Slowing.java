@@ -1,15 +1,16 @@
 package dev.stardust.migration.core;
 
 /**
- * How a guest that writes faster than its pages are sent is held back.
+ * The throttling of a guest that dirties memory faster than a live migration can send it. QEMU calls this
+ * auto-converge.
  *
- * @param percent of its time it stands still
- * @param holdMs at once
+ * @param percent the share of time for which the guest is paused
+ * @param holdMs the length of each pause
  */
 public record Slowing(int percent, int holdMs) {
     public Slowing {
         if (percent < 1 || percent > 99 || holdMs < 1 || holdMs > 1_000) {
-            throw new IllegalArgumentException("a guest is slowed by 1 to 99 percent, for 1 to 1,000 ms at once");
+            throw new IllegalArgumentException("throttling must be 1 to 99 percent, with pauses of 1 to 1,000 ms");
         }
     }
 }

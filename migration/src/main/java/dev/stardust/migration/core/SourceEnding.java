@@ -6,7 +6,10 @@ import dev.stardust.migration.core.WorkerCommand.ResumeSource;
 import dev.stardust.vm.catalog.Placement;
 import java.util.Optional;
 
-/** How an attempt ends on the source once the registry, or the target's word, has decided it. */
+/**
+ * The part of the migration source's state machine that finishes an attempt once the cluster state or the target has
+ * decided its outcome. It resumes or discards the source's copy of the VM.
+ */
 abstract sealed class SourceEnding extends MigrationCore permits MigrationSourceCore {
     static final String ASK_TIMER = "ask";
 
@@ -14,16 +17,16 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
     final boolean recovering;
     private final String vm;
 
-    /** Unknown only while a restarted node asks its worker. */
+    /** Null only while a restarted node queries its worker. */
     Attempt attempt;
 
-    /** What was last read of {@code migrations/VM}. */
+    /** The last value read from {@code migrations/VM}. */
     Optional<MigrationRecord> record = Optional.empty();
 
-    /** Why the guest stays; empty while nothing speaks against the move. */
+    /** Why the attempt is being aborted; empty otherwise. */
     String abortReason = "";
 
-    /** Why there is no copy here any more; empty while there is one. */
+    /** Why the local copy was lost; empty unless it was. */
     String lostReason = "";
 
     private Outcome discardOutcome = Outcome.MOVED;
@@ -50,7 +53,7 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
         return attempt != null && seen.isPresent() && seen.get().attempt().equals(attempt);
     }
 
-    /** A copy that lost its tag with its worker leaves the record alone to tell which attempt it was. */
+    /** Takes the attempt from the record, for a copy whose tag was lost with its worker. */
     final void adoptRecord() {
         if (attempt == null
                 && record.isPresent()
@@ -59,12 +62,12 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
         }
     }
 
-    /** The attempt is closed for ever; the placement, read after the record, tells how. */
+    /** Handles a closed attempt. The placement, read after the record, shows the outcome. */
     final void afterClosed() {
         if (isMine(record) && record.get().state() == MigrationRecord.State.COMMITTED && !recovering) {
             awaitTarget();
         } else if (phase() == MigrationPhase.COMMITTING) {
-            enter(MigrationPhase.ABORTING, "the attempt was closed by the target or another");
+            enter(MigrationPhase.ABORTING, "the migration was aborted by the target or by another node");
             readPlacement();
         } else {
             readPlacement();
@@ -79,8 +82,8 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
         } else if (placement.get().equals(committedPlacement()) && isMine(record)) {
             awaitTarget();
         } else {
-            // Who moved it on ran it first.
-            discard(Outcome.MOVED, "VM " + vm + " lives on " + placement.get().host());
+            // A host can only pass the VM on after it has run it.
+            discard(Outcome.MOVED, "VM " + vm + " is now on " + placement.get().host());
         }
     }
 
@@ -88,7 +91,7 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
         return new Placement(attempt.target(), attempt.epoch() + 1);
     }
 
-    /** The registry says that this host owns the VM. */
+    /** Resumes the guest, after the cluster state has confirmed that this host owns the VM. */
     final void resumeHere(long epoch) {
         if (epoch > attempt.epoch() && phase() != MigrationPhase.TAKING_BACK) {
             enter(MigrationPhase.TAKING_BACK, "");
@@ -136,7 +139,7 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
 
     final void targetLost(PeerMessage.Gone gone) {
         if (gone.started()) {
-            discard(Outcome.LOST, attempt.target() + " lost the guest after it had started it: " + gone.reason());
+            discard(Outcome.LOST, "target host " + attempt.target() + " lost the guest after starting it: " + gone.reason());
         } else if (!lostReason.isEmpty()) {
             discard(Outcome.LOST, lostReason + ", and " + attempt.target() + " lost its copy: " + gone.reason());
         } else {
@@ -147,7 +150,7 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
         }
     }
 
-    /** Whether the attempt is open as far as this side has seen, so that an abort may still win. */
+    /** Whether the attempt is open as far as this side knows, so that an abort may still win. */
     final boolean mayAbort() {
         return switch (phase()) {
             case PREPARING, ROUNDS, PAUSING, FINAL, COMMITTING -> true;
@@ -155,7 +158,7 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
         };
     }
 
-    /** Whether everything had been sent, so that the target can have committed. */
+    /** Whether everything may have been sent, so that the target may have committed. */
     final boolean committedOrMayBe() {
         return switch (phase()) {
             case PAUSING, FINAL, COMMITTING, ABORTING, RESUMING -> true;

@@ -3,20 +3,20 @@ package dev.stardust.migration.core;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What somebody asks of one migration; 0 leaves it as it usually is.
+ * The user's options for one live migration. A value of 0 selects the default.
  *
- * @param downtimeMs how long the guest may stand still
- * @param timeoutS how long all may take
- * @param mibPerSecond how much is sent while the guest runs
+ * @param downtimeMs the longest time for which the guest may be paused
+ * @param timeoutS the timeout for the whole migration
+ * @param mibPerSecond the bandwidth limit while the guest runs
  */
 public record Terms(int downtimeMs, int timeoutS, int mibPerSecond) {
-    /** No migration takes longer. */
+    /** The largest allowed timeout. */
     public static final int LONGEST_S = 86_400;
 
-    /** Nothing is asked. */
+    /** All defaults. */
     public static final Terms USUAL = new Terms(0, 0, 0);
 
-    /** Those limits with these terms. */
+    /** Returns the {@code usual} limits with these options applied. */
     public MigrationLimits over(MigrationLimits usual) {
         long limitMs = downtimeMs == 0 ? usual.downtimeLimitMs() : downtimeMs;
         return usual.with(

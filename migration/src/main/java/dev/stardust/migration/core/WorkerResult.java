@@ -1,19 +1,22 @@
 package dev.stardust.migration.core;
 
-/** What a command that succeeded answers. */
+/** The result of a successful {@link WorkerCommand} in a live migration. */
 public sealed interface WorkerResult {
     /** Done. */
     record Ok() implements WorkerResult {}
 
-    /** The stream waits for the source; {@code session} is opaque to the cores. */
+    /** The stream is ready for the source. The state machines do not parse {@code session}. */
     record Session(String session) implements WorkerResult {}
 
-    /** A round is over. */
+    /** A round has finished. */
     record Round(RoundStats stats) implements WorkerResult {}
 
-    /** What the host holds. */
+    /** The host's copy of the VM. */
     record Report(MachineReport report) implements WorkerResult {}
 
-    /** Source: whether the target may have been told to run the guest. Target: whether it runs it, and has all on stable storage. */
+    /**
+     * On the source: whether the target may have been told to run the guest. On the target: whether it runs the guest
+     * and has everything on stable storage.
+     */
     record HandedOver(boolean yes) implements WorkerResult {}
 }

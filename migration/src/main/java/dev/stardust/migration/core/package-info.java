@@ -1,2 +1,2 @@
-/** What a migration does next: plain state machines of its two ends. */
+/** The live migration protocol, as source and target state machines that do no I/O. */
 package dev.stardust.migration.core;

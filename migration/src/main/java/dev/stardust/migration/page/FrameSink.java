@@ -2,12 +2,12 @@ package dev.stardust.migration.page;
 
 import org.agrona.DirectBuffer;
 
-/** Where frames go, in order. */
+/** Receives the encoded frames of a migration's page stream, in order. */
 @FunctionalInterface
 public interface FrameSink {
     /**
-     * Takes one frame; returns once the buffer may be reused, so back pressure is felt here. What it throws ends the
-     * sending.
+     * Accepts one frame. Blocks until the buffer may be reused, which applies back pressure. An exception stops the
+     * sender.
      */
     void accept(DirectBuffer buffer, int offset, int length);
 }

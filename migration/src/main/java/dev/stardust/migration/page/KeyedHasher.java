@@ -11,21 +11,24 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /**
- * Hashes pages several times as fast as BLAKE3 does, by a key that no guest knows. NH (Black, Halevi, Krawczyk, Krovetz, Rogaway: UMAC,
- * 1999) makes 32 bytes of a page, which are those of another for one key in 2^128. Their BLAKE3 is the hash, since they would tell
- * who has the key about the page. For one thread.
+ * A keyed hash for memory pages that is several times faster than BLAKE3. Guests must not learn the key. Not
+ * thread-safe.
+ *
+ * <p>NH (Black, Halevi, Krawczyk, Krovetz, Rogaway: UMAC, 1999) reduces a page to 32 bytes; two different pages collide
+ * for one key in 2^128. The hash is the BLAKE3 of those bytes, because the NH output alone would reveal page content to
+ * anyone with the key.
  */
 public final class KeyedHasher implements PageHasher {
     private static final int KEY_BYTES = 32;
     private static final int BATCH = 64;
 
     private final String key;
-    /** NH takes two words more than a page has. */
+    /** The NH key, which is two words longer than a page. */
     private final NativeBuffer words = new NativeBuffer(Pages.SIZE + ChunkId.BYTES);
 
     private final NativeBuffer blocks = new NativeBuffer(BATCH * Blake3.BLOCK_BYTES);
 
-    /** With the {@link #key} of another. */
+    /** Creates a hasher with the {@link #key} of another hasher. */
     public KeyedHasher(String key) {
         this.key = key;
         byte[] text = key.getBytes(StandardCharsets.UTF_8);
@@ -37,14 +40,14 @@ public final class KeyedHasher implements PageHasher {
         }
     }
 
-    /** With a new key. */
+    /** Creates a hasher with a random key. */
     public static KeyedHasher random() {
         byte[] key = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(key);
         return new KeyedHasher(HexFormat.of().formatHex(key));
     }
 
-    /** A secret from guests. */
+    /** Returns the key, which must be kept secret from guests. */
     public String key() {
         return key;
     }

@@ -19,32 +19,35 @@ import org.agrona.BufferUtil;
 import org.agrona.UnsafeApi;
 
 /**
- * The pages that the target of a migration has in files, by their hashes. It writes an index of them, which the source looks into: entries
- * of 16 bytes of a page's hash, the number of its file from 1, and its number there, both 32 bits, little-endian. An index is hostile, but
- * its numbers only go back to who wrote them.
+ * A hash index of the memory pages that a migration's target already has in files. The target writes it, and the source
+ * looks pages up in it to avoid sending them.
+ *
+ * <p>Each entry holds 16 bytes of the page's hash, the file number (from 1) and the page number in that file. The
+ * numbers are 32-bit little-endian. The source does not trust an index, but only sends its numbers back to the target
+ * that wrote them.
  */
 public final class KnownPages implements AutoCloseable {
-    /** No index has more entries: those of 4 GiB. */
+    /** The maximum number of entries, which covers 4 GiB. */
     public static final int MOST = 1 << 20;
 
-    /** No index names more files. */
+    /** The maximum number of files in an index. */
     public static final int MOST_FILES = 255;
 
     private static final int HASH_BYTES = 16;
     private static final int ENTRY_BYTES = HASH_BYTES + 2 * Integer.BYTES;
 
-    /** No index is longer. */
+    /** The maximum size of an index. */
     public static final long MOST_BYTES = (long) MOST * ENTRY_BYTES;
 
     private static final int BATCH = 64;
 
-    /** So many places are looked at for a hash: what finds none of them free is sent. */
+    /** The number of slots probed for a hash. A page that finds no free slot is not indexed, and so is sent in full. */
     private static final int WAYS = 16;
 
     private final MappedMemory index;
     private final int entries;
 
-    /** Entries by hash, each plus one; filled when the first is looked for, which may be never. */
+    /** The hash table, which holds entry numbers plus one. It is filled on the first lookup, which may never happen. */
     private final MappedMemory places;
 
     private final int mask;
@@ -67,11 +70,11 @@ public final class KnownPages implements AutoCloseable {
         }
     }
 
-    /** Reads an index that {@link #write} made. */
+    /** Opens an index that {@link #write} created. */
     public static KnownPages open(Path file) throws IOException {
         long bytes = Files.size(file);
         if (bytes == 0 || bytes > MOST_BYTES || bytes % ENTRY_BYTES != 0) {
-            throw new IOException("an index of known pages of " + bytes + " bytes");
+            throw new IOException("invalid page index: its size is " + bytes + " bytes");
         }
         int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
         try {
@@ -81,7 +84,7 @@ public final class KnownPages implements AutoCloseable {
         }
     }
 
-    /** Writes the index of these files, of the first ones if it cannot have all; gives the number of its entries. */
+    /** Writes the index of these files, up to the size limit, and returns the number of entries. */
     public static int write(List<Path> files, PageHasher hasher, Path index) throws IOException {
         int entries = 0;
         try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(index))) {
@@ -102,7 +105,7 @@ public final class KnownPages implements AutoCloseable {
         DirtyBitmap data = DirtyBitmap.forBytes(bytes);
         int written = 0;
         int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
-        // Not mapped: a worker that cut it short would end this process by a signal.
+        // Read instead of mapped: if a worker truncated a mapped file, SIGBUS would kill this process.
         try (MappedMemory batch = MappedMemory.anonymous((long) BATCH * Pages.SIZE)) {
             TouchedPages.ofFile(fd, bytes, data);
             long page = data.nextSet(0);
@@ -115,7 +118,7 @@ public final class KnownPages implements AutoCloseable {
                 }
                 long length = (long) count * Pages.SIZE;
                 if (Libc.C.pread(fd, batch.address(), length, page * Pages.SIZE) != length) {
-                    throw new IOException(file + " cannot be read");
+                    throw new IOException("cannot read " + file);
                 }
                 hasher.hash(batch.address(), count, BufferUtil.address(hashes));
                 for (int i = 0; i < count; i++) {
@@ -136,7 +139,7 @@ public final class KnownPages implements AutoCloseable {
         return written;
     }
 
-    /** The entry for the hash at that address, or -1. */
+    /** Returns the entry for the hash at that address, or -1. */
     int find(long hash) {
         if (!placed) {
             placeAll();
@@ -158,7 +161,7 @@ public final class KnownPages implements AutoCloseable {
         return entries;
     }
 
-    /** The pages that it names, if it is of one file of no more than so many. */
+    /** Returns the indexed pages, if the index covers a single file of at most {@code pages} pages. */
     Optional<DirtyBitmap> ofOneFile(int pages) {
         DirtyBitmap named = new DirtyBitmap(pages);
         for (int entry = 0, count; entry < entries; entry += count) {
@@ -171,7 +174,7 @@ public final class KnownPages implements AutoCloseable {
         return Optional.of(named);
     }
 
-    /** How many entries from that one on name pages of its file that follow each other. */
+    /** Returns the number of entries from {@code first} on that refer to consecutive pages of one file. */
     private int run(int first) {
         int count = 1;
         while (first + count < entries
@@ -182,7 +185,7 @@ public final class KnownPages implements AutoCloseable {
         return count;
     }
 
-    /** The address of the place that has this hash or is free for it; 0 if there is neither. */
+    /** Returns the address of the slot that holds this hash or is free for it; 0 if there is none. */
     private long place(long hash) {
         long high = UnsafeApi.getLong(hash);
         long low = UnsafeApi.getLong(hash + Long.BYTES);
@@ -197,7 +200,7 @@ public final class KnownPages implements AutoCloseable {
         return 0;
     }
 
-    /** The address of an entry, which begins with its hash. */
+    /** Returns the address of an entry, which starts with its hash. */
     long at(int entry) {
         return index.address() + (long) entry * ENTRY_BYTES;
     }

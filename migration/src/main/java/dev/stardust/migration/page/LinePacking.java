@@ -2,14 +2,17 @@ package dev.stardust.migration.page;
 
 import org.agrona.UnsafeApi;
 
-/** Leaves the zero lines of a page out; the LINES flag of {@link PageFrameFlyweight}. */
+/**
+ * Compresses a memory page by omitting its all-zero 64-byte lines. This implements the LINES flag of {@link
+ * PageFrameFlyweight}.
+ */
 final class LinePacking {
     private static final int LINE = 64;
     private static final int MASK_LENGTH = 8;
 
     private LinePacking() {}
 
-    /** Copies a page; gives a bit for each of its lines that is not zero, the lowest for the first. */
+    /** Copies a page and returns a mask with a bit for each non-zero line. Bit 0 is the first line. */
     static long copy(long page, long to) {
         return Pages.library().page_copy(page, to);
     }
@@ -23,7 +26,7 @@ final class LinePacking {
     static int pack(long page, long mask, long to) {
         UnsafeApi.putLong(to, mask);
         long at = to + MASK_LENGTH;
-        // One copy a run of lines: pages are mostly a few runs.
+        // Copy whole runs of lines, because most pages consist of only a few runs.
         for (int first = 0; first < LINE; ) {
             int run = run(mask, first);
             if ((mask >>> first & 1) != 0) {
@@ -61,7 +64,7 @@ final class LinePacking {
         }
     }
 
-    /** How many bits from {@code first} on are alike. */
+    /** Returns the number of equal bits from {@code first} on. */
     private static int run(long mask, int first) {
         long rest = (mask >>> first & 1) != 0 ? ~(mask >>> first) : mask >>> first;
         return Math.min(LINE - first, Long.numberOfTrailingZeros(rest));

@@ -23,13 +23,13 @@ import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The target's end of a page stream. A frame is checked as a whole before any of it is applied: every page, run, block
- * and length. One thread uses it.
+ * Decodes a migration's page stream on the target, and writes it to the guest's memory and disks. Each frame is
+ * validated completely before any of it is applied. Not thread-safe.
  *
- * <p>The memory must start as zero, or as the base, as the encoder was told.
+ * <p>The memory must start as zeros or as the base, whichever the encoder assumes.
  */
 public final class PageApplier implements AutoCloseable {
-    /** No device state is longer: 16 MiB. */
+    /** The maximum size of the device state: 16 MiB. */
     public static final int MAX_STATE_BYTES = 16 << 20;
 
     private static final ByteOrder LE = ByteOrder.LITTLE_ENDIAN;
@@ -37,7 +37,7 @@ public final class PageApplier implements AutoCloseable {
 
     private final PageRange memory;
     private final PageRange base;
-    /** What SAME_AS copies from: the memory itself, then the files of {@link KnownPages}. */
+    /** The sources for SAME_AS entries: the memory itself, then the files of {@link KnownPages}. */
     private final List<PageRange> sources = new ArrayList<>();
 
     private final long[] diskBlocks;
@@ -62,14 +62,14 @@ public final class PageApplier implements AutoCloseable {
     private boolean broken;
 
     /**
-     * Makes an applier.
+     * Creates an applier.
      *
-     * @param base the base, mapped a second time; null without one, and then BASE entries are refused
-     * @param diskBlocks size of each disk in 4 KiB blocks
+     * @param base a separate mapping of the base; if null, BASE entries are rejected
+     * @param diskBlocks the size of each disk in 4 KiB blocks
      */
     public PageApplier(PageRange memory, PageRange base, long[] diskBlocks, PageStreamTarget disks) {
         if (base != null && base.pages() != memory.pages()) {
-            throw new IllegalArgumentException("base of " + base.pages() + " pages for a memory of " + memory.pages());
+            throw new IllegalArgumentException("the base has " + base.pages() + " pages, but the memory has " + memory.pages());
         }
         this.memory = memory;
         sources.add(memory);
@@ -79,35 +79,36 @@ public final class PageApplier implements AutoCloseable {
     }
 
     /**
-     * Pages are written to the file that the memory maps, which costs a third of the faults of new ones. They are not mapped by it.
+     * Writes pages to the memory's backing file instead of the mapping. That costs a third as much as faulting new
+     * pages in, but leaves them unmapped.
      *
-     * @param fd -1 for none
+     * @param fd the backing file; -1 for none
      */
     public void writesTo(int fd) {
         file = fd;
     }
 
-    /** Has somebody told of each run of pages that was written, unless that went to a file. */
+    /** Sets a listener for each run of pages that is written through the mapping. */
     public void tells(DirtyBitmap.RunConsumer listener) {
         written = listener;
     }
 
-    /** Adds the next file of the index of {@link KnownPages} that the source may have got. */
+    /** Adds the next file of the {@link KnownPages} index that the source may have received. */
     public void knows(PageRange file) {
         sources.add(file);
     }
 
-    /** Rounds whose end came. */
+    /** Returns the number of completed rounds. */
     public int rounds() {
         return round;
     }
 
-    /** Whether the last round's end came: memory, disks and state are the source's. */
+    /** Whether the final round is complete, so that memory, disks and device state match the source's. */
     public boolean isComplete() {
         return complete;
     }
 
-    /** The device state; whole once {@link #isComplete}. */
+    /** Returns the device state, which is complete once {@link #isComplete} is true. */
     public byte[] state() {
         return state.clone();
     }
@@ -115,25 +116,25 @@ public final class PageApplier implements AutoCloseable {
     /**
      * Applies the stream's next frame.
      *
-     * @throws PageFrameException when it is damaged, out of order or hostile; nothing of it was applied, and no further
-     *     frame is taken
+     * @throws PageFrameException if the frame is corrupt, out of order or invalid; none of it was applied, and all
+     *     later frames are rejected
      */
     public void apply(DirectBuffer source, int offset, int length) {
         if (broken || complete) {
-            throw new PageFrameException("a frame after the stream's end");
+            throw new PageFrameException("received a page frame after the end of the stream");
         }
         broken = true;
         if (length < 0 || length > PageFrameFlyweight.MAX_LENGTH) {
-            throw new PageFrameException("a frame of " + length + " bytes");
+            throw new PageFrameException("invalid page frame length: " + length + " bytes");
         }
-        // A copy of our own: what was checked cannot change before it is applied.
+        // Copy the frame, so that it cannot change between validation and use.
         source.getBytes(offset, frame.buffer(), 0, length);
         frame.check(length, sequence);
         switch (frame.type()) {
             case PageFrameFlyweight.TYPE_PAGES -> applyPages();
             case PageFrameFlyweight.TYPE_ROUND_END -> applyRoundEnd();
             case PageFrameFlyweight.TYPE_STATE -> applyState();
-            default -> throw new PageFrameException("frame of unknown type " + frame.type());
+            default -> throw new PageFrameException("page frame has unknown type " + frame.type());
         }
         sequence++;
         broken = false;
@@ -176,7 +177,7 @@ public final class PageApplier implements AutoCloseable {
 
     private void clear(int first, int run) {
         for (int number = first; number < first + run; number++) {
-            // Reading is cheaper than making a page of our own that is zero already.
+            // Check first: reading a zero page is cheaper than allocating a private one.
             if (!Pages.isZero(memory.page(number))) {
                 Pages.clear(memory.page(number));
                 written.accept(number, 1);
@@ -219,7 +220,7 @@ public final class PageApplier implements AutoCloseable {
         return Pages.SIZE;
     }
 
-    /** Checks all entries and returns how many pieces of data they take. */
+    /** Validates all entries and returns the number of data pages that they consume. */
     private int checkEntries() {
         long pieces = 0;
         for (int i = 0; i < frame.entries(); i++) {
@@ -228,29 +229,29 @@ public final class PageApplier implements AutoCloseable {
             long run = frame.run(i);
             long source = frame.source(i);
             if (kind < KIND_DATA || kind > KIND_BLOCK || run == 0 || !frame.reservedIsZero(i)) {
-                throw new PageFrameException("entry " + i + " of unknown kind " + kind + " or of no pages");
+                throw new PageFrameException("page frame entry " + i + " is empty or has unknown kind " + kind);
             }
             if (kind == KIND_BLOCK) {
                 int disk = frame.disk(i);
                 if (disk >= diskBlocks.length || first + run > diskBlocks[disk]) {
                     throw new PageFrameException(
-                            "entry " + i + ": blocks " + first + "+" + run + " outside of disk " + disk);
+                            "page frame entry " + i + ": blocks " + first + "+" + run + " outside of disk " + disk);
                 }
             } else if (first + run > memory.pages() || frame.disk(i) >= (kind == KIND_SAME_AS ? sources.size() : 1)) {
-                throw new PageFrameException("entry " + i + ": pages " + first + "+" + run + " outside of memory");
+                throw new PageFrameException("page frame entry " + i + ": pages " + first + "+" + run + " outside of memory");
             }
             if (kind == KIND_SAME_AS ? source + run > sources.get(frame.disk(i)).pages() : source != 0) {
-                throw new PageFrameException("entry " + i + ": copied from pages " + source + "+" + run);
+                throw new PageFrameException("page frame entry " + i + ": invalid source pages " + source + "+" + run);
             }
             if (kind == KIND_BASE && base == null) {
-                throw new PageFrameException("entry " + i + " names a base, but this VM has none");
+                throw new PageFrameException("page frame entry " + i + " refers to a base, but this VM has none");
             }
             if (kind == KIND_DATA || kind == KIND_BLOCK) {
                 pieces += run;
             }
         }
         if (pieces > PageFrameFlyweight.MAX_DATA_PAGES) {
-            throw new PageFrameException("frame of " + pieces + " pages of data");
+            throw new PageFrameException("page frame has too many pages of data: " + pieces);
         }
         return (int) pieces;
     }
@@ -260,12 +261,12 @@ public final class PageApplier implements AutoCloseable {
         for (int i = 0; i < pieces; i++) {
             int piece = lines ? LinePacking.packedLength(data + used, length - used) : Pages.SIZE;
             if (piece < 0 || piece > length - used) {
-                throw new PageFrameException("frame whose data ends within page " + i);
+                throw new PageFrameException("page frame data is truncated in page " + i);
             }
             used += piece;
         }
         if (used != length) {
-            throw new PageFrameException("frame with " + (length - used) + " bytes of data too many");
+            throw new PageFrameException("page frame has " + (length - used) + " bytes of excess data");
         }
     }
 
@@ -275,10 +276,10 @@ public final class PageApplier implements AutoCloseable {
             inflatedLength = zstd.decompressDirectByteBuffer(
                     inflated, 0, length, frame.bytes(), frame.dataOffset(frame.entries()), frame.dataLength());
         } catch (ZstdException e) {
-            throw new PageFrameException("frame whose data is not zstd: " + e.getMessage());
+            throw new PageFrameException("page frame data is not valid zstd: " + e.getMessage());
         }
         if (inflatedLength != length) {
-            throw new PageFrameException("frame whose data inflates to " + inflatedLength + " bytes, not " + length);
+            throw new PageFrameException("page frame data decompresses to " + inflatedLength + " bytes instead of " + length);
         }
     }
 
@@ -287,21 +288,20 @@ public final class PageApplier implements AutoCloseable {
         int last =
                 frame.dataLength() == PageFrameFlyweight.ROUND_END_LENGTH ? buffer.getInt(HEADER_LENGTH + 4, LE) : -1;
         if (last != 0 && last != 1) {
-            throw new PageFrameException("malformed end of a round");
+            throw new PageFrameException("malformed end-of-round frame");
         }
         if (buffer.getInt(HEADER_LENGTH, LE) != round + 1) {
             throw new PageFrameException(
-                    "end of round " + buffer.getInt(HEADER_LENGTH, LE) + " instead of " + (round + 1));
+                    "received the end of round " + buffer.getInt(HEADER_LENGTH, LE) + " instead of round " + (round + 1));
         }
         for (int kind = KIND_DATA; kind <= KIND_BLOCK; kind++) {
             if (buffer.getLong(HEADER_LENGTH + 8 * kind, LE) != told[kind]) {
-                throw new PageFrameException("round " + (round + 1) + " does not add up: kind " + kind + " came "
-                        + told[kind] + " times, sent " + buffer.getLong(HEADER_LENGTH + 8 * kind, LE));
+                throw new PageFrameException("page counts of round " + (round + 1) + " do not match: received " + told[kind] + " of kind " + kind + ", but the source sent " + buffer.getLong(HEADER_LENGTH + 8 * kind, LE));
             }
             told[kind] = 0;
         }
         if (buffer.getLong(HEADER_LENGTH + 48, LE) != stateLength || (last == 1 && stateLength != state.length)) {
-            throw new PageFrameException("the device state is not whole");
+            throw new PageFrameException("the device state is incomplete");
         }
         round++;
         complete = last == 1;
@@ -311,17 +311,17 @@ public final class PageApplier implements AutoCloseable {
         int length = frame.dataLength() - PageFrameFlyweight.STATE_PREFIX_LENGTH;
         UnsafeBuffer buffer = frame.buffer();
         if (length <= 0 || buffer.getInt(HEADER_LENGTH, LE) != stateLength) {
-            throw new PageFrameException("device state out of order");
+            throw new PageFrameException("received a piece of the device state out of order");
         }
         int total = buffer.getInt(HEADER_LENGTH + 4, LE);
         if (stateLength == 0) {
             if (total <= 0 || total > MAX_STATE_BYTES) {
-                throw new PageFrameException("device state of " + total + " bytes");
+                throw new PageFrameException("invalid device state size: " + total + " bytes");
             }
             state = new byte[total];
         }
         if (total != state.length || length > total - stateLength) {
-            throw new PageFrameException("device state longer than it said");
+            throw new PageFrameException("the device state does not match its declared size");
         }
         buffer.getBytes(HEADER_LENGTH + PageFrameFlyweight.STATE_PREFIX_LENGTH, state, stateLength, length);
         stateLength += length;

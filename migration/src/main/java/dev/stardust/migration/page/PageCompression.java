@@ -1,11 +1,14 @@
 package dev.stardust.migration.page;
 
-/** How page data is made smaller before it is sent. Whatever does not pay for a frame is left out for that frame. */
+/** The compression of memory pages in a live migration. A frame skips any method that does not shrink it enough. */
 public enum PageCompression {
-    /** Bytes as they are. */
+    /** No compression. */
     NONE,
-    /** Zero lines of 64 bytes are left out: next to free. */
+    /** Omits all-zero 64-byte lines, at almost no CPU cost. */
     LINES,
-    /** Zero lines are left out, the rest is compressed by zstd at its fastest level: for links slower than a core. */
+    /**
+     * Omits all-zero lines and compresses the rest with zstd level 1. Suits links that are slower than one CPU core can
+     * compress.
+     */
     ZSTD
 }

@@ -21,25 +21,28 @@ import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The source's end of a page stream: turns dirty pages and disk blocks into frames, sending as little as the target
- * needs. One thread uses it; per page it allocates nothing.
+ * Encodes dirty memory pages and disk blocks into frames on a migration's source, and omits data that the target
+ * already has. It allocates nothing per page. Not thread-safe.
  *
- * <p>The guest may write a page while it is encoded. The page is copied once and everything is decided on the copy; the
- * caller must have fetched and cleared the dirty bitmap before, so that such a page is dirty again in the next round.
+ * <p>The guest may write to a page during encoding, so the page is copied once and only the copy is used. The caller
+ * must fetch and clear the dirty bitmap first, so that such a page is dirty again in the next round.
  */
 public final class PageEncoder implements AutoCloseable {
     private static final int ENTRIES_PER_FRAME = 256;
 
-    /** A frame goes once it names so many pages, however short it is: the target copies them while the next are hashed. */
+    /**
+     * A frame is sent once it refers to this many pages, however short it is, so that the target copies them while the
+     * next are hashed.
+     */
     private static final int NAMED_PER_FRAME = 512;
 
     private static final int MOST_GONE_SHARE = 16;
     private static final int UNLOOKED_SHARE = 256;
 
-    /** Frames shorter than this are always possible. */
+    /** The smallest allowed frame size limit. */
     public static final int MIN_FRAME_BYTES = HEADER_LENGTH + ENTRIES_PER_FRAME * ENTRY_LENGTH + 2 * Pages.SIZE;
 
-    /** No frame need be longer: 64 pages. */
+    /** The largest useful frame size: 64 pages. */
     public static final int MAX_FRAME_BYTES =
             HEADER_LENGTH + ENTRIES_PER_FRAME * ENTRY_LENGTH + PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE;
 
@@ -61,20 +64,23 @@ public final class PageEncoder implements AutoCloseable {
     private final long hashesAddress;
     private final int[] stagedNumbers;
 
-    /** Of the pages in {@code staging}, as {@link LinePacking#copy} gives them. */
+    /** The {@link LinePacking#copy} masks of the pages in {@code staging}. */
     private final long[] masks;
 
     private final ZstdCompressCtx zstd;
 
     private PageHasher hasher;
     private KnownPages known;
-    /** So many more pages are sent without a look into {@link #known}, whose first takes longer than they do. */
+    /**
+     * The number of pages still to send without a lookup in {@link #known}. The first lookup takes longer than sending
+     * them.
+     */
     private int unlooked;
 
-    /** Pages in {@code staging} that have their entry. */
+    /** The number of pages in {@code staging} that have an entry. */
     private int decided;
 
-    /** Pages in {@code staging}. */
+    /** The number of pages in {@code staging}. */
     private int staged;
 
     private int entries;
@@ -99,11 +105,11 @@ public final class PageEncoder implements AutoCloseable {
     private long wireBytes;
 
     /**
-     * Makes an encoder for a target whose memory starts as zero, or as the base.
+     * Creates an encoder for a target whose memory starts as zeros or as the base.
      *
      * @param memory the guest's RAM
-     * @param base the base that both sides hold, mapped a second time, of as many pages as {@code memory}; or null
-     * @param maxFrameBytes no frame is longer; from {@link #MIN_FRAME_BYTES} on
+     * @param base a separate mapping of the base that both sides have, as large as {@code memory}; or null
+     * @param maxFrameBytes the frame size limit; at least {@link #MIN_FRAME_BYTES}
      */
     public PageEncoder(
             PageRange memory,
@@ -113,11 +119,11 @@ public final class PageEncoder implements AutoCloseable {
             int maxFrameBytes,
             FrameSink sink) {
         if (base != null && base.pages() != memory.pages()) {
-            throw new IllegalArgumentException("base of " + base.pages() + " pages for a memory of " + memory.pages());
+            throw new IllegalArgumentException("the base has " + base.pages() + " pages, but the memory has " + memory.pages());
         }
         if (maxFrameBytes < MIN_FRAME_BYTES) {
             throw new IllegalArgumentException(
-                    "frames of " + maxFrameBytes + " bytes are too short, need " + MIN_FRAME_BYTES);
+                    "the frame size limit of " + maxFrameBytes + " bytes is below the minimum of " + MIN_FRAME_BYTES);
         }
         this.memory = memory;
         this.base = base;
@@ -143,48 +149,52 @@ public final class PageEncoder implements AutoCloseable {
     /**
      * Encodes the pages whose bit is set.
      *
-     * @param dirty a snapshot of its own, with as many bits as there are pages
+     * @param dirty a private copy of the dirty bitmap, with one bit per page
      */
     public void pages(DirtyBitmap dirty) {
         if (dirty.pages() != memory.pages()) {
             throw new IllegalArgumentException(
-                    "bitmap of " + dirty.pages() + " pages for a memory of " + memory.pages());
+                    "the dirty bitmap has " + dirty.pages() + " pages, but the memory has " + memory.pages());
         }
         for (long number = dirty.nextSet(0); number >= 0; number = dirty.nextSet(number + 1)) {
             page((int) number);
         }
-        // Else what is told of a page in the next call could overtake its copy of now.
+        // Otherwise a page's entry from the next call could overtake the copy staged now.
         decide();
     }
 
-    /** The target has these besides: from now on they are named instead of sent. */
+    /** Adds pages that the target already has. From now on they are sent by reference. */
     public void targetKnows(KnownPages pages) {
         known = pages;
     }
 
-    /** The same of an index that was made by another hasher, which takes the place of this one's. */
+    /**
+     * Like {@link #targetKnows(KnownPages)}, for an index built by another hasher, which replaces this encoder's
+     * hasher.
+     */
     public void targetKnows(KnownPages pages, PageHasher theirs) {
         known = pages;
         hasher = theirs;
     }
 
     /**
-     * Takes it that the target's memory begins as the one file of an index, if that pays: its pages cost nothing where they still are.
-     * Before anything is encoded, and never with a base; the target must hear of it before the first frame.
+     * Assumes that the target's memory starts as the single file of an index, if that is worthwhile. Pages that have
+     * not changed then cost nothing. Call before anything is encoded; does not apply with a base. The target must be
+     * told before the first frame.
      *
-     * @param theirs has made the index, and takes the place of this one's hasher
-     * @param touched pages that may be other than zero; those of the file are added
-     * @return whether it does
+     * @param theirs the hasher that built the index; it replaces this encoder's hasher
+     * @param touched the pages that may be non-zero; the file's pages are added
+     * @return whether the encoder now makes that assumption
      */
     public boolean targetBeginsAs(KnownPages file, PageHasher theirs, DirtyBitmap touched) {
-        // The index of a larger memory may be cut short.
+        // The index of a larger memory may be truncated.
         DirtyBitmap held = base != null || sequence > 0 || memory.pages() > KnownPages.MOST
                 ? null
                 : file.ofOneFile(memory.pages()).orElse(null);
         if (held == null) {
             return false;
         }
-        // What the guest does not have any more would be cleared, and take memory on both hosts.
+        // Pages that the guest no longer has would need clearing, which allocates memory on both hosts.
         touched.orInto(held);
         long gone = held.cardinality() - touched.cardinality();
         if (gone > file.entries() / MOST_GONE_SHARE) {
@@ -201,7 +211,7 @@ public final class PageEncoder implements AutoCloseable {
         return true;
     }
 
-    /** Counts pages that are as both sides' memory started: nothing is to be told of them. */
+    /** Counts pages that still have their initial content on both sides, and so need no entry. */
     public void untouched(long pages) {
         scanned += pages;
         if (base == null) {
@@ -211,7 +221,7 @@ public final class PageEncoder implements AutoCloseable {
         }
     }
 
-    /** How many pages and blocks it has been given in all rounds. For any thread. */
+    /** Returns the number of pages and blocks processed in all rounds. Thread-safe. */
     public long taken() {
         return taken.get();
     }
@@ -256,7 +266,7 @@ public final class PageEncoder implements AutoCloseable {
      */
     public void block(int disk, long block, long address) {
         if (disk < 0 || disk > 255 || block < 0 || block >= 1L << 31) {
-            throw new IllegalArgumentException("block " + block + " of disk " + disk);
+            throw new IllegalArgumentException("block " + block + " of disk " + disk + " is out of range");
         }
         decide();
         long copy = stagingAddress + (long) staged * Pages.SIZE;
@@ -286,7 +296,7 @@ public final class PageEncoder implements AutoCloseable {
         stateBytes += state.length;
     }
 
-    /** Sends what is held back and the round's end, and starts counting anew. */
+    /** Sends the buffered pages and the end of the round, and resets the counters. */
     public RoundCounts endRound(int round, boolean last) {
         decide();
         flush();
@@ -354,7 +364,7 @@ public final class PageEncoder implements AutoCloseable {
         }
         decided = kept;
         staged = kept;
-        // What is left free is too little for a good batch of hashes.
+        // Flush when too few slots remain for an efficient batch of hashes.
         if (decided > slots / 2 || named >= NAMED_PER_FRAME || entriesRunOut()) {
             flush();
         }
@@ -368,7 +378,10 @@ public final class PageEncoder implements AutoCloseable {
         return known == null ? -1 : known.find(hash);
     }
 
-    /** Entries of pages that need no bytes may overtake those of staged pages: the target's state is kept in order. */
+    /**
+     * Adds an entry without data. It may overtake the entries of staged pages, because the model of the target is
+     * updated in the same order.
+     */
     private void tell(int kind, int number) {
         entry(kind, 0, number, 0);
         if (entriesRunOut()) {
@@ -377,7 +390,7 @@ public final class PageEncoder implements AutoCloseable {
         }
     }
 
-    /** Whether a batch of staged pages might find no room for its entries if one more came before it. */
+    /** Whether one more entry might leave too few entries for a batch of staged pages. */
     private boolean entriesRunOut() {
         return entries >= ENTRIES_PER_FRAME - slots;
     }
@@ -400,7 +413,7 @@ public final class PageEncoder implements AutoCloseable {
         lastNextSource = source + 1;
     }
 
-    /** Sends the entries there are, with the bytes of all decided pages; no page may be undecided then. */
+    /** Sends the pending entries and their data. Every staged page must have its entry. */
     private void flush() {
         if (entries == 0) {
             return;

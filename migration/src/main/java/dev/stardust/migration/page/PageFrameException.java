@@ -1,6 +1,9 @@
 package dev.stardust.migration.page;
 
-/** A frame is damaged, out of order or hostile; nothing of it was applied, and the stream cannot go on. */
+/**
+ * Thrown for a frame of a migration stream that is corrupt, out of order or invalid. None of the frame was applied, and
+ * the stream cannot continue.
+ */
 public final class PageFrameException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -45,7 +45,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * </pre>
  *
  * <p>Types. PAGES: entries are applied in order; DATA and BLOCK entries take their 4 KiB pieces from the data, in order.
- * ROUND_END: data is round (4 bytes), whether it was the last (4 bytes), then 8 bytes each: pages of the round told as
+ * ROUND_END: data is round (4 bytes), whether it was the last (4 bytes), then 8 bytes each: pages of the round sent as
  * DATA, ZERO, BASE, SAME_AS, disk blocks, and bytes of device state so far. STATE: data is offset and total length of
  * the device state (4 bytes each) and a piece of it.
  *
@@ -58,7 +58,7 @@ final class PageFrameFlyweight {
     static final int MAX_DATA_PAGES = 64;
     static final int MAX_ENTRIES = 4096;
 
-    /** No frame is longer: every piece by LINES with all lines set. */
+    /** The worst case: every page packed as LINES with all lines set. */
     static final int MAX_DATA_LENGTH = MAX_DATA_PAGES * (Pages.SIZE + 8);
 
     static final int MAX_LENGTH = HEADER_LENGTH + MAX_ENTRIES * ENTRY_LENGTH + MAX_DATA_LENGTH;
@@ -144,7 +144,7 @@ final class PageFrameFlyweight {
         buffer.putInt(at + SOURCE_OFFSET, source, LE);
     }
 
-    /** Makes the entry one longer. */
+    /** Extends the entry's run by one. */
     void growEntry(int index) {
         int at = HEADER_LENGTH + index * ENTRY_LENGTH + RUN_OFFSET;
         buffer.putInt(at, buffer.getInt(at, LE) + 1, LE);
@@ -153,42 +153,42 @@ final class PageFrameFlyweight {
     // ---- reading ----
 
     /**
-     * Checks what a frame of {@code length} bytes at the buffer's start says about itself.
+     * Validates the header of the frame of {@code length} bytes at the start of the buffer.
      *
-     * @throws PageFrameException when it is no whole, undamaged frame of this version with this sequence
+     * @throws PageFrameException unless the frame is complete, undamaged, of this version and has the expected
+     *     sequence number
      */
     void check(int length, long expectedSequence) {
         if (length < HEADER_LENGTH || length > buffer.capacity()) {
-            throw new PageFrameException("a frame of " + length + " bytes");
+            throw new PageFrameException("invalid page frame length: " + length + " bytes");
         }
         if (buffer.getInt(MAGIC_OFFSET, LE) != MAGIC) {
             throw new PageFrameException("not a page frame: wrong magic");
         }
         if (buffer.getByte(VERSION_OFFSET) != VERSION) {
-            throw new PageFrameException("page frame of version " + buffer.getByte(VERSION_OFFSET)
-                    + ", this node knows " + VERSION + "; upgrade the older node");
+            throw new PageFrameException("page frame has version " + buffer.getByte(VERSION_OFFSET) + ", but this node supports version " + VERSION + ": upgrade the older node");
         }
         if (buffer.getInt(CRC_OFFSET, LE) != checksum(length)) {
             throw new PageFrameException("page frame damaged: wrong checksum");
         }
         if (sequence() != expectedSequence) {
-            throw new PageFrameException("page frame " + sequence() + " instead of " + expectedSequence);
+            throw new PageFrameException("received page frame " + sequence() + " instead of " + expectedSequence);
         }
         int entries = entries();
         int data = dataLength();
         int raw = rawLength();
         if (entries < 0 || entries > MAX_ENTRIES || data < 0 || length != (long) dataOffset(entries) + data) {
             throw new PageFrameException(
-                    "page frame of " + length + " bytes claims " + entries + " entries and " + data + " of data");
+                    "page frame of " + length + " bytes claims " + entries + " entries and " + data + " bytes of data");
         }
         if (raw < 0 || raw > MAX_DATA_LENGTH || (flags() & ~(FLAG_ZSTD | FLAG_LINES)) != 0) {
-            throw new PageFrameException("page frame with flags " + flags() + " and " + raw + " bytes of data");
+            throw new PageFrameException("page frame has invalid flags (" + flags() + ") or an invalid data length (" + raw + " bytes)");
         }
         if ((flags() & FLAG_ZSTD) == 0 && raw != data) {
-            throw new PageFrameException("page frame with two lengths of data, " + data + " and " + raw);
+            throw new PageFrameException("uncompressed page frame has two different data lengths: " + data + " and " + raw);
         }
         if (type() != TYPE_PAGES && (entries != 0 || flags() != 0)) {
-            throw new PageFrameException("frame of type " + type() + " with entries or flags");
+            throw new PageFrameException("a frame of type " + type() + " must not have entries or flags");
         }
     }
 

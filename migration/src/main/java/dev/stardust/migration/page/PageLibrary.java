@@ -2,9 +2,12 @@ package dev.stardust.migration.page;
 
 import jnr.ffi.annotations.IgnoreError;
 
-/** {@code src/pages/pages.c}; public only because jnr-ffi implements it from another class loader. */
+/**
+ * The binding to the native page copy and hash routines in {@code src/pages/pages.c}. It is public only because jnr-ffi
+ * implements it from another class loader.
+ */
 public interface PageLibrary {
-    /** Copies a page and gives its mask: see {@link LinePacking}. The copy begins at a multiple of 16. */
+    /** Copies a page and returns its mask: see {@link LinePacking}. The destination must be 16-byte aligned. */
     @IgnoreError
     long page_copy(long from, long to);
 

@@ -1,14 +1,14 @@
 package dev.stardust.migration.page;
 
-/** Where an applier puts what is not memory. */
+/** Receives the disk blocks that a {@link PageApplier} decodes from a migration stream. */
 @FunctionalInterface
 public interface PageStreamTarget {
     /**
      * Stores one 4 KiB block of a disk.
      *
-     * @param disk a number of the disks that the applier was told of
-     * @param block inside that disk
-     * @param address native address of the bytes, valid during the call
+     * @param disk the index of the disk, as passed to the applier
+     * @param block the block number on that disk
+     * @param address the native address of the data, valid only during the call
      */
     void block(int disk, long block, long address);
 }

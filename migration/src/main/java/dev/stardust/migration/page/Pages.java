@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import org.agrona.UnsafeApi;
 
-/** Work on single 4 KiB pages at native addresses that the caller has checked. */
+/** Copies, clears and compares single 4 KiB pages at native addresses. The caller must have validated the addresses. */
 final class Pages {
     static final int SIZE = 4096;
 
@@ -13,7 +13,7 @@ final class Pages {
 
     private Pages() {}
 
-    /** Not loaded with the class: that would fail for good on a disk that is full for a while. */
+    /** Loads lazily. In a static initializer, a temporarily full disk would break the class permanently. */
     static PageLibrary library() {
         PageLibrary loaded = library;
         return loaded != null ? loaded : load();
@@ -27,7 +27,7 @@ final class Pages {
             }
             return library;
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot unpack libpages.so into the temp folder", e);
+            throw new UncheckedIOException("cannot unpack libpages.so into the temporary directory", e);
         }
     }
 
@@ -48,7 +48,7 @@ final class Pages {
         return true;
     }
 
-    /** All bits of a 64-byte line OR'ed: zero when the line is. */
+    /** Returns the OR of the words of a 64-byte line, which is zero only for an all-zero line. */
     static long line(long address) {
         return UnsafeApi.getLong(address)
                 | UnsafeApi.getLong(address + 8)

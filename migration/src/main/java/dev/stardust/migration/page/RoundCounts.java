@@ -1,16 +1,16 @@
 package dev.stardust.migration.page;
 
 /**
- * What an encoder did in one round.
+ * The page and byte counts of a {@link PageEncoder} for one migration round.
  *
- * @param scannedPages dirty pages looked at
- * @param sentPages pages sent with their bytes
- * @param zeroPages pages told as zero, or left out because the target holds zero there
- * @param basePages pages told as base, or left out because the target holds the base there
- * @param samePages pages told by reference to another page
- * @param unchangedPages pages left out because the target holds the same bytes
+ * @param scannedPages dirty pages examined
+ * @param sentPages pages sent with their content
+ * @param zeroPages zero pages, sent as a marker or skipped because the target's page is zero
+ * @param basePages pages equal to the base, sent as a marker or skipped because the target's page is the base's
+ * @param samePages pages sent as a reference to another page
+ * @param unchangedPages pages skipped because the target has the same content
  * @param diskBlocks disk blocks sent
- * @param wireBytes bytes of all frames
+ * @param wireBytes the total size of all frames
  */
 public record RoundCounts(
         long scannedPages,

@@ -4,18 +4,17 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import org.agrona.UnsafeApi;
 
 /**
- * What the source knows of the target's memory at the present point of the stream: for each page that it is zero, that
- * it equals the base, or its hash. 128 bits of the hash are kept: chance does not meet twice in them, and a guest that
- * made a collision would spoil its own memory only.
+ * The migration source's model of the target's memory. For each page it records whether the page is zero, equals the
+ * base, or has a known hash. It keeps 128 bits of each hash: a chance collision is negligible, and a guest that forged
+ * one would only corrupt its own memory.
  *
- * <p>All of it is native memory that begins as zeros and is taken from the host where it is written: pages that are as they
- * started cost nothing.
+ * <p>The tables are in lazily allocated native memory, so untouched pages cost nothing.
  */
 final class TargetPages implements AutoCloseable {
     private static final int WAYS = 4;
     private static final int HASH_BYTES = 2 * Long.BYTES;
 
-    /** State of a page: what it is until something is told of it, else zero or base, or of a known hash. */
+    /** Page states: the initial content, the other one of zero and base, or content with a known hash. */
     private static final byte AS_STARTED = 0;
 
     private static final byte CLEARED = 1;
@@ -25,7 +24,7 @@ final class TargetPages implements AutoCloseable {
     private final long states;
     private final long hashes;
 
-    /** Pages by hash: a cache of four places a hash, page + 1, checked against the page's own. */
+    /** A four-way cache from hash to page number plus one. Hits are verified against the page's current hash. */
     private final long byHash;
 
     private final int mask;
@@ -69,12 +68,12 @@ final class TargetPages implements AutoCloseable {
         UnsafeApi.putByte(states + number, state);
     }
 
-    /** Whether the page holds the content with the hash at the address. */
+    /** Whether the page has the hash stored at address {@code hash}. */
     boolean holds(int number, long hash) {
         return matches(number, UnsafeApi.getLong(hash), UnsafeApi.getLong(hash + 8));
     }
 
-    /** A page that holds the content with the hash at the address, or -1. */
+    /** Returns a page that has the hash stored at address {@code hash}, or -1. */
     int find(long hash) {
         long wantedHigh = UnsafeApi.getLong(hash);
         long wantedLow = UnsafeApi.getLong(hash + 8);
@@ -88,7 +87,7 @@ final class TargetPages implements AutoCloseable {
         return -1;
     }
 
-    /** As {@link #setHash}, but quicker: {@link #find} does not find it. */
+    /** Like {@link #setHash}, but faster, because it does not make the page visible to {@link #find}. */
     void setHeld(int number, long hash) {
         setState(number, HASHED);
         UnsafeApi.putLong(hashOf(number), UnsafeApi.getLong(hash));
@@ -122,7 +121,7 @@ final class TargetPages implements AutoCloseable {
         return UnsafeApi.getLong(hashOf(number) + 8);
     }
 
-    /** The page in a place of the cache, or -1. */
+    /** Returns the page in a cache slot, or -1. */
     private int known(int place) {
         return UnsafeApi.getInt(byHash + (long) place * Integer.BYTES) - 1;
     }

@@ -8,7 +8,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A file of saved memory; of a clone its base, mapped a second time as it was before the guest wrote to it. */
+/**
+ * A read-only mapping of a saved memory file. For a clone, it shows the base as it was before the guest wrote to it.
+ */
 final class BaseMemory implements AutoCloseable {
     private final MappedMemory mapping;
 
@@ -19,8 +21,8 @@ final class BaseMemory implements AutoCloseable {
     /**
      * Maps the base.
      *
-     * @param path the base's memory file, or null: there is none
-     * @throws IOException if it has another size than the guest's memory
+     * @param path the base's memory file; null if the VM has no base
+     * @throws IOException if its size differs from the guest's memory
      */
     static BaseMemory map(String path, PageRange memory) throws IOException {
         if (path == null) {
@@ -28,12 +30,12 @@ final class BaseMemory implements AutoCloseable {
         }
         long bytes = (long) memory.pages() * MappedMemory.PAGE_SIZE;
         if (Files.size(Path.of(path)) != bytes) {
-            throw new IOException("the base " + path + " does not have the " + bytes + " bytes of the VM's memory");
+            throw new IOException("the size of base " + path + " differs from the VM's memory size of " + bytes + " bytes");
         }
         return map(path);
     }
 
-    /** Maps one of any size. */
+    /** Maps a memory file of any size. */
     static BaseMemory map(String path) throws IOException {
         long bytes = Files.size(Path.of(path));
         int fd = Libc.open(path, OpenFlags.READ_ONLY);
@@ -44,7 +46,7 @@ final class BaseMemory implements AutoCloseable {
         }
     }
 
-    /** Its pages, or null without a base. */
+    /** Returns the mapped pages, or null without a base. */
     PageRange range() {
         return mapping == null
                 ? null

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Pauses a running guest again and again, until this is closed. */
+/** Throttles a guest during a live migration by pausing and resuming it repeatedly, until it is closed. */
 final class GuestBrake implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GuestBrake.class);
 
@@ -35,13 +35,13 @@ final class GuestBrake implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (CompletionException e) {
-            LOG.info("{} is slowed no more: {}", machine.name(), e.getCause().getMessage());
+            LOG.info("stopped throttling {}: {}", machine.name(), e.getCause().getMessage());
         } finally {
             ended.complete(null);
         }
     }
 
-    /** Returns when the guest runs. */
+    /** Stops throttling, and returns once the guest is running. */
     @Override
     public void close() {
         closed.countDown();

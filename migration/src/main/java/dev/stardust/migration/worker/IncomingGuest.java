@@ -23,8 +23,8 @@ import java.util.concurrent.TimeUnit;
 import org.agrona.DirectBuffer;
 
 /**
- * Puts the frames of a stream into a machine that has not run: memory, disks, serial log. Nothing else is within reach
- * of a sender. For one thread.
+ * Applies a migration stream to a new machine on the target. The sender can write only the machine's memory, disks and
+ * serial log. Not thread-safe.
  */
 final class IncomingGuest implements FrameHandler, AutoCloseable {
     private static final long SYNC_END_S = 60;
@@ -38,7 +38,10 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final List<Sync> files = new ArrayList<>();
     private final ThreadPoolExecutor syncer;
     private boolean handedOver;
-    /** What the memory may begin as, until a page has come; else -1. */
+    /**
+     * The descriptor of the cached memory that the guest's memory may start as; -1 if there is none or a page has
+     * arrived.
+     */
     private int leftCopy = -1;
 
     private CompletableFuture<Void> syncing = CompletableFuture.completedFuture(null);
@@ -88,7 +91,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     @Override
     public boolean onFrame(DirectBuffer buffer, int offset, int length) {
         if (length < StreamKind.KIND_LENGTH || applier.isComplete()) {
-            throw new PageFrameException("an empty frame, or one after the last round");
+            throw new PageFrameException("received an empty frame, or a frame after the last round");
         }
         byte kind = buffer.getByte(offset);
         try {
@@ -101,7 +104,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                 case StreamKind.LOG_RESET -> log.reset();
                 case StreamKind.HAND_OVER -> handedOver = true;
                 case StreamKind.AS_LEFT -> beginAsLeft();
-                default -> throw new PageFrameException("a frame of unknown kind " + kind);
+                default -> throw new PageFrameException("received a frame of unknown kind " + kind);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -111,7 +114,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
 
     private void beginAsLeft() {
         if (leftCopy < 0) {
-            throw new PageFrameException("its memory is to begin as a copy that is not offered, or not any more");
+            throw new PageFrameException("the source asked to start from cached memory that the target does not offer, or no longer" + " offers");
         }
         machine.beginAs(leftCopy);
         leftCopy = -1;
@@ -124,7 +127,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         applier.apply(buffer, offset, length);
         if (applier.rounds() > rounds && !applier.isComplete()) {
             machine.expectState();
-            // Behind the next round, so that little is left to be synced when the guest stands still.
+            // Sync during the next round, so that little is left to sync while the guest is paused.
             if (syncing.isCompletedExceptionally()) {
                 syncing.join();
             }
@@ -137,7 +140,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private static void append(TargetLog log, DirectBuffer buffer, int offset, int length) throws IOException {
         int bytes = length - StreamKind.LOG_HEADER_LENGTH;
         if (bytes < 0) {
-            throw new PageFrameException("a piece of the serial log of " + length + " bytes");
+            throw new PageFrameException("the serial log frame is too short: " + length + " bytes");
         }
         long at = buffer.getLong(offset + StreamKind.KIND_LENGTH, ByteOrder.LITTLE_ENDIAN);
         log.append(at, buffer, offset + StreamKind.LOG_HEADER_LENGTH, bytes);
@@ -158,7 +161,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         }
     }
 
-    /** Whether the source will not run the guest again unless this host says so. */
+    /** Whether the source has handed the guest over, and so will not resume it without this host's consent. */
     boolean isHandedOver() {
         return handedOver;
     }
@@ -167,7 +170,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         return applier.state();
     }
 
-    /** Puts disks and serial log on stable storage, each on a thread of its own. */
+    /** Syncs the disks and the serial log to stable storage, in parallel. */
     CompletableFuture<Void> sync() {
         return CompletableFuture.allOf(syncing, syncFiles());
     }

@@ -2,11 +2,11 @@ package dev.stardust.migration.worker;
 
 import org.agrona.DirectBuffer;
 
-/** Where the pieces of a serial log go, in order. */
+/** Receives the pieces of a migrating guest's serial log, in order. */
 interface LogSink {
-    /** The first {@code bytes} of the buffer are what the log has from {@code at} on. */
+    /** Takes the first {@code bytes} of the buffer as the log's content at offset {@code at}. */
     void log(long at, DirectBuffer buffer, int bytes);
 
-    /** The log is another one from here on, and empty. */
+    /** Starts a new, empty log, because the log was rotated. */
     void logReset();
 }

@@ -8,7 +8,7 @@ import dev.stardust.vm.worker.WorkerException;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 
-/** What one machine has to do with migrations: at most one session of each direction. */
+/** Holds the migration sessions of one machine in a worker: at most one sending and one receiving. */
 final class MachineMigration {
     private final HostedMachine vm;
     private final SharedTransports transports;
@@ -16,7 +16,7 @@ final class MachineMigration {
     private ReceiveSession receiving;
     private boolean ended;
 
-    /** Of the last session that sent. */
+    /** The result of the last sending session. */
     private CompletableFuture<Handover> sent = CompletableFuture.completedFuture(Handover.NONE);
 
     MachineMigration(HostedMachine vm, SharedTransports transports) {
@@ -39,14 +39,14 @@ final class MachineMigration {
         try {
             return Json.read(session, StreamSession.class);
         } catch (IllegalArgumentException e) {
-            // Without the text, which holds a secret.
+            // Omit the session text, because it contains a secret.
             throw new WorkerException(WorkerException.Code.BAD_REQUEST, "the target's stream session is malformed");
         }
     }
 
     synchronized SendSession sender() {
         if (sending == null) {
-            throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is not being sent");
+            throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm.name() + " has no outgoing migration");
         }
         return sending;
     }
@@ -75,19 +75,19 @@ final class MachineMigration {
         } else if (!receiving.isUnused()) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
-                    vm.name() + " has received already; destroy the machine and make it anew");
+                    "VM " + vm.name() + " has already received migration data: destroy its machine and create a new one");
         }
         return receiving.opened();
     }
 
     synchronized ReceiveSession receiver() {
         if (receiving == null) {
-            throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is not being received");
+            throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm.name() + " has no incoming migration");
         }
         return receiving;
     }
 
-    /** Ends both directions; completes when no thread uses the machine any more. */
+    /** Stops both sessions. Completes when no thread uses the machine any more. */
     synchronized CompletableFuture<Void> end() {
         ended = true;
         return CompletableFuture.allOf(stopSending(), stopReceiving());

@@ -21,72 +21,78 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 
 /**
- * The operations that migrations add to a worker. All are idempotent and do their work on threads of the migration. A
- * failure is a {@link WorkerException} that names what failed; a stream that broke cannot be mended: {@link #SEND_STOP}
- * ends the source's part, the destruction of the machine the target's.
+ * The live migration operations that a node can call on a worker process. All are idempotent and run on the migration's
+ * own threads. A failure is a {@link WorkerException} that names the failed step.
  *
- * <p>Destroying a machine ends its part in a migration before.
+ * <p>A broken stream cannot be repaired. The source cleans up with {@link #SEND_STOP}, and the target by destroying the
+ * machine. Destroying a machine always stops its migration first.
  */
 public final class MigrationOps {
     /**
-     * Source: takes {@link SendStart}; connects to the target's worker and begins to note what the guest writes. Ends a
-     * session that was begun with another stream. Answers an empty map.
+     * Source: takes {@link SendStart}, connects to the target's worker and starts tracking the guest's writes. Stops
+     * any session with a different stream. Returns an empty map.
      */
     public static final String SEND_START = "migration.send.start";
 
     /**
-     * Source: takes {@link Round}, counted from 1 up; sends what is dirty while the guest runs. Answers the
-     * {@code RoundStats}; asked for the same round again, the same ones.
+     * Source: takes {@link Round}, numbered from 1, and sends the dirty pages while the guest runs. Returns the {@code
+     * RoundStats}; a repeated request returns the same result.
      */
     public static final String SEND_ROUND = "migration.send.round";
 
     /**
-     * Source: takes nothing; pauses the guest, emits {@link #PAUSED_EVENT}, sends the rest and the device state, and the
-     * stream's end. Answers the {@code RoundStats} when all of it is with the media driver, which goes on sending it; the
-     * guest stays paused, also after a failure.
+     * Source: takes no arguments. Pauses the guest, emits {@link #PAUSED_EVENT}, and sends the remaining data, the
+     * device state and the end of the stream. Returns the {@code RoundStats} once the media driver has accepted
+     * everything. The guest stays paused, even after a failure.
      */
     public static final String SEND_FINAL = "migration.send.final";
 
-    /** Source: takes {@link Pace}, for the rounds that follow while the guest runs. */
+    /** Source: takes {@link Pace}, and limits the bandwidth of the following rounds except the final one. */
     public static final String SEND_PACE = "migration.send.pace";
 
-    /** Source: takes nothing, and answers {@link RoundSoFar} at once. */
+    /** Source: takes no arguments, and returns {@link RoundSoFar} immediately. */
     public static final String SEND_PROGRESS = "migration.send.progress";
 
-    /** Source: takes {@link Known}, for the rounds that follow. */
+    /** Source: takes {@link Known}, the pages that the following rounds need not send. */
     public static final String SEND_KNOWN = "migration.send.known";
 
-    /** Source: takes nothing; ends the session, and answers {@link Handover} of it. Nothing to end is no error. Does not let the guest run. */
+    /**
+     * Source: takes no arguments, stops the session if there is one, and returns its {@link Handover}. Does not resume
+     * the guest.
+     */
     public static final String SEND_STOP = "migration.send.stop";
 
     /**
-     * Target: takes {@link ReceiveStart}; opens the stream and applies what comes to a machine that has not run. Answers
-     * {@code {"session": TEXT}}, which goes to the source as it is.
+     * Target: takes {@link ReceiveStart}, opens the stream and applies it to a machine that has not run. Returns {@code
+     * {"session": TEXT}}, which is passed to the source.
      */
     public static final String RECEIVE_START = "migration.receive.start";
 
     /**
-     * Target: takes nothing; answers {@link Handover} once the machine is the source's: memory, device state, disks and
-     * serial log, the latter two on stable storage. Fails when the stream broke, or will.
+     * Target: takes no arguments. Returns {@link Handover} once memory, device state, disks and serial log match the
+     * source's, with the disks and log on stable storage. Fails if the stream breaks.
      */
     public static final String RECEIVE_HOLD = "migration.receive.hold";
 
-    /** Target: takes nothing; no guest begins to run by itself after it. Answers {@link Handover}. */
+    /** Target: takes no arguments, and returns {@link Handover}. After this, no guest resumes by itself. */
     public static final String RECEIVE_STOP = "migration.receive.stop";
 
-    /** Target: takes nothing; the guest that was handed over stays, so its flushes are answered. */
+    /** Target: takes no arguments. Confirms that the handed-over guest stays, and releases its disk flushes. */
     public static final String RECEIVE_SETTLE = "migration.receive.settle";
 
-    /** A field that the target's node adds to a session: its worker may run the guest as soon as it has it. */
+    /**
+     * A field that the target's node adds to a session: its worker may run the guest as soon as the transfer is
+     * complete.
+     */
     public static final String TAKES_OVER = "takesOver";
 
-    /** A field of a session: the target's worker accepts the times of the serial log. */
+    /** A session field: the target's worker accepts the timestamps of the serial log. */
     static final String LOG_TIMES = "logTimes";
 
-    /** Does nothing, and is unknown to workers that would send a sealed stream in plain text. */
+    /** A capability probe that does nothing. Workers that cannot encrypt a stream reject it. */
     public static final String SEALS = "migration.seals";
 
-    /** The event that tells that a guest was paused for its last round: {@code {"vm": NAME}}. */
+    /** The event emitted when a guest is paused for its final round: {@code {"vm": NAME}}. */
     public static final String PAUSED_EVENT = "migration.paused";
 
     private final Map<HostedMachine, MachineMigration> machines = new ConcurrentHashMap<>();
@@ -95,33 +101,33 @@ public final class MigrationOps {
     private MigrationOps() {}
 
     /**
-     * What {@link #SEND_START} takes.
+     * The arguments of {@link #SEND_START}.
      *
-     * @param aeronFolder folder of this host's media driver
-     * @param session what {@link #RECEIVE_START} answered
+     * @param aeronFolder the directory of this host's media driver
+     * @param session the result of {@link #RECEIVE_START}
      */
     public record SendStart(String aeronFolder, String session) {}
 
     /**
-     * What {@link #SEND_ROUND} takes.
+     * The arguments of {@link #SEND_ROUND}.
      *
-     * @param round from 1
-     * @param slowing how the guest is held back meanwhile; null, and unknown to older workers, for not at all
+     * @param round the round's number, from 1
+     * @param slowing the throttling during the round, which older workers reject; null for none
      */
     public record Round(int round, @JsonInclude(JsonInclude.Include.NON_NULL) Slowing slowing) {
-        /** One in which the guest runs as it likes. */
+        /** Creates a round without throttling. */
         public Round(int round) {
             this(round, null);
         }
     }
 
     /**
-     * What {@link #RECEIVE_START} takes.
+     * The arguments of {@link #RECEIVE_START}.
      *
-     * @param aeronFolder folder of this host's media driver
-     * @param endpoint {@code HOST:PORT}, UDP, of this host, which the source sends to
-     * @param known the files of the {@link KnownPages} that the source is told of, in order
-     * @param inPlace whether the source may have the machine's memory begin as the first of them
+     * @param aeronFolder the directory of this host's media driver
+     * @param endpoint this host's UDP {@code HOST:PORT}, which the source sends to
+     * @param known the files of the {@link KnownPages} index offered to the source, in order
+     * @param inPlace whether the source may let the machine's memory start as the first of those files
      */
     public record ReceiveStart(
             String aeronFolder, String endpoint, boolean sealed, List<String> known, boolean inPlace) {
@@ -129,44 +135,47 @@ public final class MigrationOps {
             known = known == null ? List.of() : List.copyOf(known);
         }
 
-        /** One whose known pages are copied. */
+        /** Creates a request whose known pages are copied, not used in place. */
         public ReceiveStart(String aeronFolder, String endpoint, boolean sealed, List<String> known) {
             this(aeronFolder, endpoint, sealed, known, false);
         }
 
-        /** For a source that is told of no pages. */
+        /** Creates a request without known pages. */
         public ReceiveStart(String aeronFolder, String endpoint, boolean sealed) {
             this(aeronFolder, endpoint, sealed, null);
         }
-        /** In plain text. */
+        /** Creates a request for an unencrypted stream. */
         public ReceiveStart(String aeronFolder, String endpoint) {
             this(aeronFolder, endpoint, false);
         }
     }
 
     /**
-     * What {@link #SEND_KNOWN} takes.
+     * The arguments of {@link #SEND_KNOWN}.
      *
-     * @param index the path of an index of {@link KnownPages}
-     * @param key of the {@link KeyedHasher} that made it; null, and unknown to older workers, for one of BLAKE3
-     * @param inPlace whether the target's memory can begin as its one file, which the index is all of; null as the key is
+     * @param index the path of a {@link KnownPages} index
+     * @param key the key of the {@link KeyedHasher} that built it, which older workers reject; null for a BLAKE3
+     *     index
+     * @param inPlace whether the target's memory can start as the single file that the index covers; null for a
+     *     BLAKE3 index
      */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Known(String index, String key, Boolean inPlace) {
-        /** One of BLAKE3. */
+        /** Creates a request for a BLAKE3 index. */
         public Known(String index) {
             this(index, null, null);
         }
     }
 
-    /** What {@link #SEND_PACE} takes. */
+    /** The arguments of {@link #SEND_PACE}. */
     public record Pace(int mibPerSecond) {}
 
     /**
-     * What became of a guest.
+     * The state of a guest's handover.
      *
-     * @param handedOver whether the source has told the target to run it; whether the target does
-     * @param broken whether the target has failed since: to restore it, or to put its disks on stable storage
+     * @param handedOver on the source, whether it told the target to run the guest; on the target, whether it runs
+     *     the guest
+     * @param broken whether the target then failed to restore the guest or to sync its disks
      */
     record Handover(boolean handedOver, boolean broken) {
         static final Handover NONE = new Handover(false, false);
@@ -175,10 +184,10 @@ public final class MigrationOps {
     /** The body of {@link #PAUSED_EVENT}. */
     record Paused(String vm) {}
 
-    /** The body that answers {@link #RECEIVE_START}. */
+    /** The response to {@link #RECEIVE_START}. */
     record Opened(String session) {}
 
-    /** The operations by name, for one worker. */
+    /** Returns the operations by name, for one worker. */
     public static Map<String, WorkerOp> all() {
         MigrationOps ops = new MigrationOps();
         Map<String, WorkerOp> all = new HashMap<>(ops.ofSource());

@@ -24,7 +24,10 @@ import java.util.concurrent.locks.LockSupport;
 import org.agrona.UnsafeApi;
 import org.agrona.concurrent.IdleStrategy;
 
-/** The target's end of one stream: a thread that applies what comes and ends when the machine is held, or never will. */
+/**
+ * Receives one migration stream on the target. Its thread applies the frames, and exits when the guest is complete or
+ * the migration has failed.
+ */
 final class ReceiveSession {
     private static final int FRAGMENTS_PER_POLL = 256;
     private static final int START_LOOKS = 20;
@@ -49,7 +52,7 @@ final class ReceiveSession {
         this.asked = asked;
     }
 
-    /** Begins to receive into a machine that has not run and has no kernel. */
+    /** Starts receiving into a machine that has not run and has no kernel. */
     static ReceiveSession start(HostedMachine vm, SharedTransports transports, MigrationOps.ReceiveStart asked) {
         ReceiveSession session = new ReceiveSession(vm, transports, asked);
         if (vm.spec().boot() != null || session.machine.statusNow().phase() != Phase.CREATED) {
@@ -65,18 +68,18 @@ final class ReceiveSession {
         return opened;
     }
 
-    /** Completes when the machine holds the guest, or runs it. */
+    /** Completes when the guest is restored, either paused or running. */
     CompletableFuture<Handover> held() {
         return held;
     }
 
-    /** Whether no sender has come yet. */
+    /** Whether no sender has connected yet. */
     boolean isUnused() {
         StreamReceiver now = receiver;
         return now == null || !now.isConnected();
     }
 
-    /** Ends it. Completes, without a failure, when nothing of it is left. */
+    /** Stops the session. Always completes normally, once all resources are released. */
     CompletableFuture<Handover> stop() {
         stopped = true;
         return ended;
@@ -94,14 +97,17 @@ final class ReceiveSession {
         }
     }
 
-    /** What is left to do here would take processors from the commit, for which the guest stands still. */
+    /**
+     * Waits for the guest to resume. The remaining work would take CPU time from the commit, and so lengthen the
+     * downtime.
+     */
     private void awaitStart() {
         for (int look = 0; look < START_LOOKS && !stopped && machine.statusNow().phase() == Phase.PAUSED; look++) {
             LockSupport.parkNanos(START_LOOK_NS);
         }
     }
 
-    /** Only pages that a process maps are counted as the VM's. */
+    /** Maps the received pages, because only mapped pages count towards the VM's memory use. */
     private void mapPages() {
         GuestMemory memory = machine.memory();
         if (vm.spec().base() != null || stopped) {
@@ -143,7 +149,10 @@ final class ReceiveSession {
         }
     }
 
-    /** Until the commit the source may have to go on from its pause: so the guest is not told before that anything here is durable. */
+    /**
+     * Holds or releases disk flushes. Until the commit the source may still resume its own copy, so the guest must not
+     * be told that writes here are durable.
+     */
     static void holdFlushes(HostedMachine vm, boolean on) {
         for (BlockBackend disk : vm.disks()) {
             if (disk instanceof VolumeBlockBackend volume) {
@@ -153,7 +162,7 @@ final class ReceiveSession {
     }
 
     private void fail(Throwable e) {
-        WorkerException told = WorkerException.of("VM " + vm.name() + " could not be received", e);
+        WorkerException told = WorkerException.of("cannot receive VM " + vm.name(), e);
         opened.completeExceptionally(told);
         held.completeExceptionally(told);
     }

@@ -4,7 +4,7 @@ import dev.stardust.migration.core.RoundSoFar;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** How far a sender is in a round that begins now. For any thread. */
+/** Measures the progress of one migration round, from the time of its creation. Thread-safe. */
 final class RoundMeter {
     private final int round;
     private final long total;
@@ -13,8 +13,8 @@ final class RoundMeter {
     private final long beganNs = System.nanoTime();
 
     /**
-     * @param total its pages and blocks
-     * @param taken counts those of all rounds
+     * @param total the number of pages and blocks in the round
+     * @param taken returns the number processed in all rounds
      */
     RoundMeter(int round, long total, LongSupplier taken) {
         this.round = round;

@@ -35,19 +35,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The source's end of one stream. Its work is done in order on a thread of its own. After a failure it lets go of
- * everything, so that the target notices, and every later order fails alike.
+ * Sends one migration stream from the source. Requests run in order on a dedicated thread. After a failure the session
+ * releases all resources, so that the target notices, and every later request fails with the same error.
  */
 final class SendSession {
     private static final Logger LOG = LoggerFactory.getLogger(SendSession.class);
 
-    /** Fits Aeron's terms of 1 MiB, which carry messages of up to an eighth. */
+    /** Fits Aeron's 1 MiB term buffers, which carry messages of up to an eighth of their size. */
     private static final int FRAME_BYTES = 120 << 10;
 
-    /** Fewer are applied sooner than the source could hear of it. */
+    /** The target applies fewer pages than this within one round trip, so waiting for it is pointless. */
     private static final int AWAITED_PAGES = 512;
 
-    /** After a longer round the target is made sure of: one that has died would keep a guest that is handed to it waiting. */
+    /**
+     * After a longer round, check that the target is alive. A handover to a dead target would leave the guest paused.
+     */
     private static final long UNHEARD_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final HostedMachine vm;
@@ -60,7 +62,7 @@ final class SendSession {
     private final List<BlockBackend> replicated;
     private final ThreadPoolExecutor thread;
 
-    // Used by the session's thread alone.
+    // Used only by the session's thread.
     private final SessionParts resources = new SessionParts();
     private PageEncoder encoder;
     private SourceDisks disks;
@@ -71,7 +73,7 @@ final class SendSession {
 
     private boolean handedOver;
 
-    /** Pages that the target does not have, as far as is known. */
+    /** The pages that still have to be sent. */
     private DirtyBitmap pending;
 
     private volatile StreamOut out;
@@ -102,12 +104,12 @@ final class SendSession {
         this.thread = SessionThreads.pool("send-" + vm.name(), 1);
     }
 
-    /** The text that it was begun with. */
+    /** Returns the session text that this session was started with. */
     String session() {
         return session;
     }
 
-    /** Begins once {@code before}, which does not fail, is over. */
+    /** Starts the session once {@code before} completes. {@code before} must not fail. */
     synchronized void start(CompletableFuture<?> before) {
         started = submit("cannot send VM " + vm.name(), () -> {
             before.join();
@@ -131,7 +133,7 @@ final class SendSession {
                             + (finalRound == null ? "" : ", which was the last"));
         }
         rounds = number;
-        lastRound = submit("round " + number + " of sending VM " + vm.name(), () -> sendRound(number, slowing));
+        lastRound = submit("cannot send round " + number + " of VM " + vm.name(), () -> sendRound(number, slowing));
         return lastRound;
     }
 
@@ -141,7 +143,7 @@ final class SendSession {
     }
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {
-        return submit("pacing VM " + vm.name(), () -> {
+        return submit("cannot limit the migration bandwidth of VM " + vm.name(), () -> {
             out.pace(mibPerSecond);
             return null;
         });
@@ -152,7 +154,7 @@ final class SendSession {
             return informed;
         }
         boolean inPlace = Boolean.TRUE.equals(told.inPlace()) && rounds == 0;
-        informed = submit("reading what the target of VM " + vm.name() + " has", () -> {
+        informed = submit("cannot read the target's page index for VM " + vm.name(), () -> {
             try {
                 KnownPages known = resources.add(KnownPages.open(Path.of(told.index())));
                 PageHasher hasher = told.key() == null ? Blake3::hashPages : new KeyedHasher(told.key());
@@ -162,23 +164,23 @@ final class SendSession {
                     encoder.targetKnows(known, hasher);
                 }
             } catch (IOException e) {
-                LOG.info("VM {} is sent whatever its target has of it: {}", vm.name(), e.getMessage());
+                LOG.info("VM {}: cannot reuse pages that the target already has, so all pages are sent: {}", vm.name(), e.getMessage());
             }
             return null;
         });
         return informed;
     }
 
-    /** The last round; {@code paused} is run as soon as the guest is. */
+    /** Sends the final round. Runs {@code paused} as soon as the guest is paused. */
     synchronized CompletableFuture<RoundStats> finish(Runnable paused) {
         if (finalRound == null) {
             int number = ++rounds;
-            finalRound = submit("last round of sending VM " + vm.name(), () -> sendFinalRound(number, paused));
+            finalRound = submit("cannot send the last round of VM " + vm.name(), () -> sendFinalRound(number, paused));
         }
         return finalRound;
     }
 
-    /** Ends it, whatever it is doing. Completes, without a failure, when nothing of it is left. */
+    /** Stops the session in any state. Always completes normally, once all resources are released. */
     synchronized CompletableFuture<Handover> stop() {
         stopped = true;
         StreamOut now = out;
@@ -199,7 +201,7 @@ final class SendSession {
 
     private <T> CompletableFuture<T> submit(String doing, Callable<T> work) {
         if (ended != null) {
-            throw new WorkerException(WorkerException.Code.CONFLICT, doing + ": it was stopped");
+            throw new WorkerException(WorkerException.Code.CONFLICT, doing + ": the migration was stopped");
         }
         CompletableFuture<T> done = new CompletableFuture<>();
         thread.execute(() -> {
@@ -259,8 +261,8 @@ final class SendSession {
         long bytesBefore = out.bytes();
         sendPending(number, slowing);
         RoundCounts counts = encoder.endRound(number, false);
-        // A few bytes can name GiB for the target to copy: it is not to do that while the guest stands still.
-        // Nor is it to start its QEMU then, which it waits for at the end of the first round.
+        // Wait for the target to catch up, so that its work does not add to the downtime. A few bytes can refer to GiB
+        // of pages to copy, and the target waits for its QEMU to start at the end of the first round.
         if ((number == 1 && vm.spec().qemu() != null)
                 || counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
                 || System.nanoTime() - beganNs > UNHEARD_NS) {
@@ -275,15 +277,16 @@ final class SendSession {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
         out.pace(0);
-        // First, since it ends what the devices and the vCPU have begun, which may write to memory and the log.
+        // Save the state first: that completes pending device and vCPU operations, which may write to memory and the
+        // log.
         byte[] state = machine.pauseAndSave(paused, this::sendWrittenPages).bytes();
-        // The target's log of a replicated volume goes on where this one ends.
+        // The target continues a replicated volume's log from where this one ends.
         for (BlockBackend volume : replicated) {
             volume.flush();
         }
         sendPending(number, null);
         encoder.state(state);
-        // The copies of a replicated volume follow the registry, so its guest waits for the commit.
+        // Volume replicas follow the cluster state, so a guest with a replicated volume must wait for the commit.
         if (takesOver && replicated.isEmpty()) {
             out.handOver();
             handedOver = true;
@@ -299,11 +302,11 @@ final class SendSession {
         pending.clear();
     }
 
-    /** @param slowing null for none */
+    /** @param slowing the throttling; null for none */
     private void sendPending(int round, Slowing slowing) throws IOException {
         machine.collectDirty(pending);
         meter = new RoundMeter(round, pending.cardinality() + disks.collect(), encoder::taken);
-        // Not while writes are collected: of a guest that stands still all pages may be told.
+        // Throttle only after collecting writes, because a paused guest may report all pages as dirty.
         GuestBrake brake = slowing == null ? null : new GuestBrake(machine, slowing);
         try (brake) {
             encoder.pages(pending);

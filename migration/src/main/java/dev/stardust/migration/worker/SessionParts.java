@@ -5,7 +5,7 @@ import java.util.Deque;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Things to be closed together, the last one first; one that fails does not keep the others open. For one thread. */
+/** Closes the resources of a migration session in reverse order, and continues after errors. Not thread-safe. */
 final class SessionParts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SessionParts.class);
 
@@ -24,7 +24,7 @@ final class SessionParts implements AutoCloseable {
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             } catch (Exception e) {
-                LOG.warn("a part of a migration did not end well: {}", e.toString());
+                LOG.warn("cannot release a resource of a migration: {}", e.toString());
             }
         }
     }

@@ -4,14 +4,14 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** Threads of a session, with small stacks. */
+/** Creates the threads of migration sessions: daemon threads with small stacks. */
 final class SessionThreads {
     private static final long STACK_BYTES = 512 << 10;
     private static final long IDLE_MS = 2_000;
 
     private SessionThreads() {}
 
-    /** Up to {@code threads} of them, which exist while there is something to do. */
+    /** Returns a pool of up to {@code threads} threads, which exit when idle. */
     static ThreadPoolExecutor pool(String name, int threads) {
         ThreadPoolExecutor pool = new ThreadPoolExecutor(
                 threads,

@@ -6,8 +6,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A worker's connections to its host's media driver, shared by its sessions: one for those that send and one for those
- * that receive. Each costs a thread, so the last session closes it.
+ * Shares a worker's connections to the host's Aeron media driver among its migration sessions: one for sending and one
+ * for receiving. Each connection costs a thread, so the last session closes it.
  */
 final class SharedTransports {
     private final Map<Key, Shared> open = new HashMap<>();
@@ -23,7 +23,7 @@ final class SharedTransports {
         }
     }
 
-    /** One session's share. */
+    /** One session's reference to a connection. */
     final class Lease implements AutoCloseable {
         private final Key key;
         private final StreamTransport transport;
@@ -49,7 +49,7 @@ final class SharedTransports {
         }
     }
 
-    /** Connects if need be, which may take a while; {@code endpoint} is empty for sending. */
+    /** Returns a lease, and connects first if necessary, which may block. {@code endpoint} is empty for sending. */
     synchronized Lease lease(Path folder, String endpoint) {
         Key key = new Key(folder, endpoint);
         Shared shared = open.get(key);

@@ -11,15 +11,18 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What has to be sent of a machine's disks: the blocks that were ever written, then those written since. */
+/**
+ * Tracks the disk blocks that a migration must send: first all blocks that the VM ever wrote, then those written since
+ * the previous round.
+ */
 final class SourceDisks implements AutoCloseable {
     private final List<Disk> disks = new ArrayList<>();
     private final MappedMemory block = MappedMemory.anonymous(DeltaVolume.BLOCK_BYTES);
 
-    /** A bit of {@code pending} is a block of 4 KiB, like a page. */
+    /** Each bit of {@code pending} is one 4 KiB block. */
     private record Disk(int number, MachineDisk volume, DirtyBitmap pending) {}
 
-    /** Begins to note writes; everything written before is pending. */
+    /** Starts tracking writes. All blocks written earlier are pending. */
     SourceDisks(List<BlockBackend> backends) {
         for (int i = 0; i < backends.size(); i++) {
             MachineDisk volume = writable(backends.get(i));
@@ -32,12 +35,12 @@ final class SourceDisks implements AutoCloseable {
         }
     }
 
-    /** The volume of a disk that can be written, else null. */
+    /** Returns the volume of a writable disk; otherwise null. */
     static MachineDisk writable(BlockBackend backend) {
         return backend instanceof VolumeBlockBackend b && b.volume() instanceof MachineDisk disk ? disk : null;
     }
 
-    /** Makes what was written since the last call pending; how much that is altogether. */
+    /** Adds the blocks written since the last call, and returns the total number of pending blocks. */
     long collect() {
         long blocks = 0;
         for (Disk disk : disks) {
@@ -47,7 +50,7 @@ final class SourceDisks implements AutoCloseable {
         return blocks;
     }
 
-    /** Sends what is pending. A block that is written meanwhile was noted again. */
+    /** Sends the pending blocks. A block that is written in the meantime becomes dirty again. */
     void send(PageEncoder encoder) throws IOException {
         for (Disk disk : disks) {
             for (long b = disk.pending.nextSet(0); b >= 0; b = disk.pending.nextSet(b + 1)) {

@@ -10,13 +10,15 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** Sends what a guest's serial log has grown by; a log that was replaced by its newer half is sent anew. */
+/**
+ * Sends the new part of a migrating guest's serial log. After a log rotation, it sends the log again from the start.
+ */
 final class SourceLog implements AutoCloseable {
     private final Path path;
     private final ByteBuffer piece = ByteBuffer.allocateDirect(StreamKind.MAX_LOG_BYTES);
     private final UnsafeBuffer pieceView = new UnsafeBuffer(piece);
 
-    /** Kept open, so that no other file can get its key. */
+    /** Kept open, so that no other file can reuse its inode. */
     private FileChannel file;
 
     private Object key;
@@ -54,7 +56,7 @@ final class SourceLog implements AutoCloseable {
             file = next;
             key = now;
         } catch (NoSuchFileException e) {
-            return; // Nothing to follow; a log cannot go away again, only be replaced.
+            return; // No log exists yet. Once it exists, it can only be replaced, never deleted.
         }
         if (position > 0) {
             out.logReset();

@@ -4,37 +4,40 @@ import static java.nio.ByteOrder.LITTLE_ENDIAN;
 
 import org.agrona.MutableDirectBuffer;
 
-/** The first byte of each frame of a migration's stream; see {@code docs/formats.md}. */
+/**
+ * The frame types of a migration stream, stored in each frame's first byte. See {@code
+ * docs/internals/formats-migration.md}.
+ */
 final class StreamKind {
     /** A page frame follows. */
     static final byte PAGES = 0;
 
-    /** The serial log goes on: offset in the log, 64 bits, little-endian, then bytes. */
+    /** A piece of the serial log follows: its 64-bit little-endian offset, then the bytes. */
     static final byte LOG = 1;
 
-    /** The serial log begins anew: nothing follows. */
+    /** The serial log restarts from empty. No payload. */
     static final byte LOG_RESET = 2;
 
-    /** The target may run the guest as soon as it has all of it: nothing follows. */
+    /** The target may run the guest as soon as the transfer is complete. No payload. */
     static final byte HAND_OVER = 3;
-    /** The target's memory begins as the copy that the VM has left there; before all pages. */
+    /** The target's memory starts as the copy cached when the VM last left that host. Must precede all pages. */
     static final byte AS_LEFT = 4;
 
-    /** Like {@link #LOG}, for the file with the log's times. */
+    /** Like {@link #LOG}, for the log's timestamp file. */
     static final byte LOG_TIMES = 5;
 
-    /** Like {@link #LOG_RESET}, for the file with the log's times. */
+    /** Like {@link #LOG_RESET}, for the log's timestamp file. */
     static final byte LOG_TIMES_RESET = 6;
 
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;
 
-    /** No piece of the log is longer. */
+    /** The maximum size of one piece of the log. */
     static final int MAX_LOG_BYTES = 64 << 10;
 
     private StreamKind() {}
 
-    /** Writes what comes before a frame's content and returns its length. */
+    /** Writes a frame's header and returns its length. */
     static int putHeader(MutableDirectBuffer buffer, int at, byte kind, long logOffset) {
         buffer.putByte(at, kind);
         if (kind != LOG && kind != LOG_TIMES) {

@@ -16,8 +16,8 @@ import org.agrona.concurrent.IdleStrategy;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Puts page frames and pieces of the log on a stream; one thread uses it, any thread may cancel it. Waiting is done here
- * and is not interrupted: an interrupt would close files that the thread happens to read.
+ * Writes page frames and serial log pieces to a migration stream. One thread writes, and any thread may cancel.
+ * Cancellation uses a flag, because an interrupt would close any file that the thread is reading.
  */
 final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     private static final long CONNECT_MS = 10_000;
@@ -27,7 +27,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
 
     private static final long CANCEL_MS = 100;
 
-    /** So much of a rest is made up for. */
+    /** The most idle time that the rate limiter makes up for with a burst. */
     private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private static final DirectBuffer NOTHING = new UnsafeBuffer(new byte[0]);
@@ -52,7 +52,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         cancelled = true;
     }
 
-    /** No more than that is sent from now on; 0 for any amount. */
+    /** Sets the bandwidth limit; 0 for none. */
     void pace(int mibPerSecond) {
         bytesPerSecond = (long) mibPerSecond << 20;
         nextNs = System.nanoTime();
@@ -65,7 +65,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         }
     }
 
-    /** Waits until the target takes part in the stream. */
+    /** Waits until the target has connected. */
     void awaitTarget() {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
         idle.reset();
@@ -73,12 +73,11 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             pause(
                     deadlineNs,
                     Reason.NOT_CONNECTED,
-                    () -> "the target did not answer on " + sender.session() + " within " + CONNECT_MS
-                            + " ms: is its UDP port reachable from here?");
+                    () -> "the target did not respond on " + sender.session() + " within " + CONNECT_MS + " ms: check that its UDP port is reachable from the source host");
         }
     }
 
-    /** Bytes of all frames so far. */
+    /** Returns the total size of the frames sent so far. */
     long bytes() {
         return sender.sent().payloadBytes();
     }
@@ -102,7 +101,9 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
     }
 
-    /** Where the file with the log's times goes. Only for a target that announced {@link MigrationOps#LOG_TIMES}. */
+    /**
+     * Returns the sink for the log's timestamp file. Only for a target that announced {@link MigrationOps#LOG_TIMES}.
+     */
     LogSink logTimes() {
         return new LogSink() {
             @Override
@@ -120,7 +121,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         };
     }
 
-    /** Has the target's memory begin as the copy that its session has offered for that. */
+    /** Tells the target to start its memory from the cached copy that its session offered. */
     void beginAsLeft() {
         kind = StreamKind.AS_LEFT;
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
@@ -180,7 +181,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             pause(
                     deadlineNs,
                     Reason.TIMEOUT,
-                    () -> "the target took nothing on " + sender.session() + " for " + STALL_MS + " ms");
+                    () -> "the target accepted no data on " + sender.session() + " for " + STALL_MS + " ms");
         }
     }
 
@@ -194,7 +195,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
 
     private void checkCancelled() {
         if (cancelled) {
-            throw new CancellationException("the sending was stopped");
+            throw new CancellationException("the transfer was stopped");
         }
     }
 }

@@ -7,9 +7,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.agrona.DirectBuffer;
 
-/** The serial log as it comes with a guest. It is in the file before the guest runs, which then appends to it. */
+/**
+ * Writes the serial log of an incoming guest on the migration target. The file is complete before the guest resumes and
+ * appends to it.
+ */
 final class TargetLog implements AutoCloseable {
-    /** A log's own limit is half of it. */
+    /** Twice the size limit of a serial log. */
     static final long MAX_BYTES = 8 << 20;
 
     private final FileChannel file;
@@ -17,7 +20,7 @@ final class TargetLog implements AutoCloseable {
     private long length;
     private volatile boolean unsynced = true;
 
-    /** Opens the file, or makes it, and empties it: what may be there is of an attempt that failed. */
+    /** Opens or creates the file and truncates it, because any content is from a failed attempt. */
     TargetLog(Path path) throws IOException {
         file = FileChannel.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         file.truncate(0);
@@ -26,12 +29,12 @@ final class TargetLog implements AutoCloseable {
     /**
      * Appends bytes.
      *
-     * @throws IllegalArgumentException if they are not what comes next, or too much
+     * @throws IllegalArgumentException if they are out of order or exceed the size limit
      */
     void append(long offset, DirectBuffer buffer, int at, int bytes) throws IOException {
         if (offset != length || bytes <= 0 || bytes > StreamKind.MAX_LOG_BYTES || bytes > MAX_BYTES - length) {
             throw new IllegalArgumentException(
-                    "serial log: " + bytes + " bytes at " + offset + " came after " + length + " bytes");
+                    "invalid piece of the serial log: " + bytes + " bytes at offset " + offset + ", after " + length + " bytes received");
         }
         piece.clear();
         buffer.getBytes(at, piece, bytes);
@@ -48,7 +51,7 @@ final class TargetLog implements AutoCloseable {
         length = 0;
     }
 
-    /** Puts what was written before on stable storage; for any thread. */
+    /** Syncs earlier writes to stable storage. Thread-safe. */
     synchronized void sync() throws IOException {
         if (unsynced) {
             unsynced = false;

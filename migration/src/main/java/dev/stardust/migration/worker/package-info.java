@@ -1,5 +1,5 @@
 /**
- * The part of a migration that runs inside the worker processes: it moves a machine's memory, disk blocks, serial log
- * and device state from worker to worker, by order of their nodes.
+ * The part of a live migration that runs inside the worker processes. On request from their nodes, the workers transfer
+ * a VM's memory, disk blocks, serial log and device state.
  */
 package dev.stardust.migration.worker;
