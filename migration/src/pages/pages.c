@@ -1,4 +1,5 @@
-/* The two loops that every page of a migration passes. Workers have no optimizing compiler, and Java no prefetch. */
+/* The copy and hash loops for migrated pages. They are in C because workers run without an optimizing JIT,
+ * and Java cannot prefetch. */
 #include <emmintrin.h>
 #include <stdint.h>
 
@@ -6,12 +7,12 @@
 #define LINE 64
 #define WORDS (PAGE / 8)
 
-/* Gives a bit for each line of the copy that is not zero. The guest may write meanwhile, so each byte is read once. */
+/* Copies a page and returns a bit for each non-zero line. Reads each byte once, because the guest may be writing. */
 uint64_t page_copy(const volatile __m128i_u *from, __m128i *to)
 {
 	uint64_t mask = 0;
 	for (int line = 0; line < PAGE / LINE; line++, from += 4, to += 4) {
-		/* The next page is likely next, and the processor reads ahead only within one. */
+		/* The following page is probably copied next, and the CPU prefetches only within a page. */
 		__builtin_prefetch((const void *)((uintptr_t)from + PAGE));
 		__m128i a = from[0], b = from[1], c = from[2], d = from[3];
 		to[0] = a, to[1] = b, to[2] = c, to[3] = d;
@@ -22,8 +23,8 @@ uint64_t page_copy(const volatile __m128i_u *from, __m128i *to)
 }
 
 /*
- * Makes a block of 64 bytes of each page: two sums of NH with words of 64 bits, the second with the key moved on by two
- * words, and zeros. The key has WORDS + 2 words.
+ * Reduces each page to a 64-byte block: two NH sums over 64-bit words, the second with the key shifted by two
+ * words, followed by zeros. The key has WORDS + 2 words.
  */
 void pages_condense(const uint64_t *key, const uint64_t *page, long count, uint64_t *block)
 {

@@ -6,32 +6,32 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** Tells other hosts of this one's events. Known as {@code /user/events}. */
+/** The actor, at {@code /user/events}, that serves this host's event log to other hosts. */
 public final class EventDesk {
-    /** The name under which a node spawns it. */
+    /** The actor's name. */
     public static final String NAME = "events";
 
-    /** So many fit a message. */
+    /** The number of events that fit in one message. */
     public static final int PAGE = 100;
 
     private EventDesk() {}
 
     /**
-     * What has happened?
+     * Requests a page of events.
      *
-     * @param after number of the last that is known; negative for the newest
-     * @param name of what alone, or empty
+     * @param after the number of the last event already seen; negative for the newest page
+     * @param name return only events about this name; empty for all
      */
     public record Read(long after, String name, ActorRef<Page> replyTo) implements ClusterMessage {}
 
     /**
-     * That.
+     * A page of events.
      *
-     * @param upTo what to ask after next
+     * @param upTo the value of {@code after} for the next request
      */
     public record Page(List<Happening> events, long upTo) implements ClusterMessage {}
 
-    /** A desk. */
+    /** Creates the actor. */
     public static Behavior<Read> create(EventLog log) {
         return Behaviors.receiveMessage(read -> {
             read.replyTo().tell(page(log, read.after(), read.name()));

@@ -18,9 +18,9 @@ import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The latest events of a host, in memory and as lines of JSON in a file. Nobody waits for that file. For any thread. */
+/** A host's most recent events, kept in memory and written asynchronously to a JSON Lines file. Thread-safe. */
 public final class EventLog implements AutoCloseable {
-    /** So many are kept. */
+    /** The number of events that are kept. */
     public static final int KEPT = 5_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(EventLog.class);
@@ -35,12 +35,15 @@ public final class EventLog implements AutoCloseable {
     private final Deque<Happening> kept = new ArrayDeque<>();
     private final ExecutorService writer = Daemons.one("events");
 
-    /** Of the writer alone. A file that was found is written anew first: its last line may be torn. */
+    /**
+     * Used only by the writer thread. The initial value forces a rewrite of an existing file, whose last line may be
+     * incomplete.
+     */
     private int lines = 2 * KEPT;
 
     private long written;
 
-    /** Goes on with those in that file; lines that cannot be read are passed over. */
+    /** Loads the events in {@code file} and appends to it. Unreadable lines are skipped. */
     public EventLog(Path file, LongSupplier clockMs) throws IOException {
         this.file = file;
         this.clockMs = clockMs;
@@ -55,7 +58,7 @@ public final class EventLog implements AutoCloseable {
         writer.shutdown();
     }
 
-    /** One without a file. */
+    /** Creates a log without a file. */
     public static EventLog inMemory() {
         return new EventLog();
     }
@@ -67,11 +70,11 @@ public final class EventLog implements AutoCloseable {
                 keep(event);
             }
         } catch (IOException e) {
-            LOG.info("a line of {} is no event", file);
+            LOG.info("skipped an unreadable line of {}", file);
         }
     }
 
-    /** Notes what nobody asked for. */
+    /** Records an event that no user request caused. */
     public void add(String kind, String name, String text) {
         add(kind, name, text, "");
     }
@@ -113,12 +116,12 @@ public final class EventLog implements AutoCloseable {
         }
     }
 
-    /** The number of the newest; 0 if there is none. */
+    /** Returns the number of the newest event; 0 if there is none. */
     public synchronized long last() {
         return kept.isEmpty() ? 0 : kept.getLast().number();
     }
 
-    /** Those after that number, the oldest first. */
+    /** Returns the events after that number, oldest first. */
     public synchronized List<Happening> after(long number) {
         return kept.stream().filter(event -> event.number() > number).toList();
     }
@@ -144,7 +147,7 @@ public final class EventLog implements AutoCloseable {
             }
         } catch (IOException e) {
             lines = 2 * KEPT;
-            LOG.debug("an event is not written down", e);
+            LOG.debug("cannot write an event to the event log", e);
         }
     }
 

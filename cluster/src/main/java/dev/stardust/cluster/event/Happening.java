@@ -3,12 +3,12 @@ package dev.stardust.cluster.event;
 import com.fasterxml.jackson.annotation.JsonInclude;
 
 /**
- * An event.
+ * An event in a host's event log, as {@code stardust events} shows it.
  *
- * @param number counts those of its host
+ * @param number the sequence number on its host
  * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
- * @param name of what it happened to, or empty
- * @param by who asked for it, or empty
+ * @param name the name of the object that the event is about, or empty
+ * @param by who requested the action, or empty
  * @param vmId the id of the VM that the event is about, or null
  */
 public record Happening(

@@ -1,2 +1,2 @@
-/** What has happened on a host, kept there for whoever asks. */
+/** Each host's event log, and the actor that serves it to other hosts. */
 package dev.stardust.cluster.event;

@@ -8,7 +8,10 @@ import javax.net.ssl.SSLSession;
 import org.apache.pekko.remote.artery.tcp.SSLEngineProvider;
 import scala.Option;
 
-/** TLS between actor systems. Whoever has a certificate of the cluster's authority is one of its nodes: names are not compared. */
+/**
+ * Provides TLS for Pekko remoting between nodes. Any certificate from the cluster's CA is accepted as a node; host
+ * names are not checked.
+ */
 record ArteryTls(Credentials credentials) implements SSLEngineProvider {
     static Config over(Config plain) {
         return ConfigFactory.parseString("pekko.remote.artery.transport = tls-tcp")

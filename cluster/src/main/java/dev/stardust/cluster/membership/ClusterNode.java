@@ -24,10 +24,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's actor system, started again in the same process whenever it ends by itself: because the cluster downed it,
- * or others had quarantined it. What must outlive that (machines, registry, HTTP) lies outside of it.
+ * Runs this node's Pekko actor system, and restarts it in the same process if the cluster downs it or another node
+ * quarantines it. Everything that must survive such a restart (machines, cluster state, HTTP) lives outside the actor
+ * system.
  *
- * @param <T> messages of the guardian
+ * @param <T> the message type of the guardian actor
  */
 public final class ClusterNode<T> implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterNode.class);
@@ -61,10 +62,10 @@ public final class ClusterNode<T> implements AutoCloseable {
     }
 
     /**
-     * Starts the first actor system; joining the cluster goes on in the background.
+     * Starts the first actor system, which joins the cluster in the background.
      *
-     * @param seedNodes asked at each start and until it has joined, see {@link HostDirectory#seedNodes}
-     * @param guardian makes the behaviour of {@code /user} at each start
+     * @param seedNodes queried at each start and until the node has joined; see {@link HostDirectory#seedNodes}
+     * @param guardian creates the behaviour of {@code /user} at each start
      */
     public static <T> ClusterNode<T> start(
             HostAddress self,
@@ -75,7 +76,7 @@ public final class ClusterNode<T> implements AutoCloseable {
         return start(self, seedNodes, types, verdicts, guardian, null);
     }
 
-    /** The same, which speaks TLS and only to nodes of its authority; in plain text for null. */
+    /** Starts the actor system with TLS, accepting only nodes of the same CA. Null credentials select plain text. */
     public static <T> ClusterNode<T> start(
             HostAddress self,
             Supplier<List<Address>> seedNodes,
@@ -89,17 +90,17 @@ public final class ClusterNode<T> implements AutoCloseable {
         return node;
     }
 
-    /** The system that runs now; it may end at any time and be followed by another. */
+    /** Returns the current actor system, which may terminate and be replaced at any time. */
     public synchronized ActorSystem<T> system() {
         return system;
     }
 
-    /** The same as Pekko's classic API sees it. */
+    /** Returns the current actor system for Pekko's classic API. */
     public org.apache.pekko.actor.ActorSystem classicSystem() {
         return Adapter.toClassic(system());
     }
 
-    /** How often an actor system was started, 1 at first. */
+    /** Returns how many actor systems have been started, including the first. */
     public synchronized int starts() {
         return starts;
     }
@@ -125,8 +126,8 @@ public final class ClusterNode<T> implements AutoCloseable {
     }
 
     /**
-     * Artery of Pekko 1.7 waits without a limit for its streams to end, and one of TLS may never. The system would keep its port, so that
-     * none could follow it in this process.
+     * Forces termination after a timeout. Artery in Pekko 1.7 waits indefinitely for its streams to close, and a TLS
+     * stream may never close. The system would keep its port, and no successor could start.
      */
     private static void endForSure(ExtendedActorSystem ending) {
         CoordinatedShutdown.get(ending)
@@ -135,7 +136,7 @@ public final class ClusterNode<T> implements AutoCloseable {
                             .execute(() -> {
                                 if (!ending.whenTerminated().isCompleted()) {
                                     LOG.warn(
-                                            "the actor system has not ended within {} s: its connections are cut",
+                                            "the actor system did not stop within {} s: closing its connections",
                                             LAST_PHASE_S);
                                     ending.stop(ending.systemGuardian());
                                 }
@@ -145,8 +146,8 @@ public final class ClusterNode<T> implements AutoCloseable {
     }
 
     /**
-     * The host that was the oldest may have started anew since, and then waits for this one in turn. So until a system has joined it follows
-     * who is first.
+     * Updates the seed nodes until the system has joined. The oldest host may have restarted in the meantime, and would
+     * then be waiting for this one.
      */
     private void followSeeds(ActorSystem<T> joining, List<Address> asked) {
         CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS).execute(() -> {
@@ -169,23 +170,23 @@ public final class ClusterNode<T> implements AutoCloseable {
                 return;
             }
         }
-        LOG.warn("the actor system ended (downed or quarantined); starting another");
+        LOG.warn("the actor system stopped because it was downed or quarantined; starting a new one");
         restart();
     }
 
-    /** The port may be held for a moment, or the guardian fail: tried until it works. */
+    /** Retries until the start succeeds, because the port may still be in use or the guardian may fail. */
     private void restart() {
         CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS).execute(() -> {
             try {
                 startSystem();
             } catch (RuntimeException e) {
-                LOG.error("the actor system does not start; trying again", e);
+                LOG.error("cannot start the actor system; retrying", e);
                 restart();
             }
         });
     }
 
-    /** Leaves the cluster and stops; blocks until the system has ended, for at most half a minute. */
+    /** Leaves the cluster and stops. Blocks until the actor system has terminated, for at most 30 seconds. */
     @Override
     public void close() {
         CompletionStage<Done> terminated;

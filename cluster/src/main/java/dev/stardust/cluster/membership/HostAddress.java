@@ -4,22 +4,22 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import org.apache.pekko.actor.Address;
 
 /**
- * Where a host is reached.
+ * The network address and ports of a host.
  *
- * @param host name or IP address
- * @param httpPort TCP: API
- * @param arteryPort TCP: Pekko
- * @param raftPort TCP: registry
- * @param aeronPort UDP: byte streams
+ * @param host the host name or IP address
+ * @param httpPort the TCP port of the HTTP API
+ * @param arteryPort the TCP port for actor messages (Pekko)
+ * @param raftPort the TCP port for the cluster state (Raft)
+ * @param aeronPort the UDP port for bulk data streams (Aeron)
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HostAddress(String host, int httpPort, int arteryPort, int raftPort, int aeronPort) {
-    /** Name of every actor system of a cluster: it is part of the addresses of its actors. */
+    /** The name of every actor system in a cluster. It is part of each actor's address. */
     public static final String SYSTEM = "stardust";
 
     public HostAddress {
         if (host == null || host.isEmpty()) {
-            throw new IllegalArgumentException("a host address needs a host");
+            throw new IllegalArgumentException("a host address needs a host name or IP address");
         }
         check("HTTP", httpPort);
         check("Artery", arteryPort);
@@ -33,7 +33,7 @@ public record HostAddress(String host, int httpPort, int arteryPort, int raftPor
         }
     }
 
-    /** The ports of a node from its {@code --port-base}. */
+    /** Derives a node's ports from its {@code --port-base}. */
     public static HostAddress ofPortBase(String host, int portBase) {
         return new HostAddress(host, portBase, portBase + 1, portBase + 2, portBase + 3);
     }

@@ -20,17 +20,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cluster's hosts by their ids, from what this node has seen of the registry: keys {@code hosts/ID} whose JSON value
- * holds a {@link HostAddress} under {@code address}, and {@code alive/ID}, which is there while the host's lease lives.
+ * Looks up hosts by id in this node's copy of the cluster state. The key {@code hosts/ID} holds JSON with a {@link
+ * HostAddress} under {@code address}. The key {@code alive/ID} exists while the host's lease is valid.
  */
 public final class HostDirectory implements HostVerdicts {
     public static final String HOSTS = "hosts/";
     public static final String ALIVE = "alive/";
 
-    /** Prefix of the keys of hosts whose nodes were stopped on purpose; gone once such a node is started again. */
+    /** The key prefix for hosts whose node was stopped on purpose. The key is deleted when the node starts again. */
     public static final String STOPPED = "stopped/";
 
-    /** Prefix of what the keys of hosts held that are none any more. */
+    /** The key prefix for the last entries of removed hosts. */
     public static final String FORMER = "former-hosts/";
 
     private static final Logger LOG = LoggerFactory.getLogger(HostDirectory.class);
@@ -42,7 +42,7 @@ public final class HostDirectory implements HostVerdicts {
         this.registry = registry;
     }
 
-    /** Empty when the host is unknown here, or is dead and a living one has its address, which would answer in its name. */
+    /** Returns a host's address. Empty if the host is unknown, or if it is dead and a live host now has its address. */
     public Optional<HostAddress> address(String hostId) {
         return registry.now()
                 .get(HOSTS + hostId)
@@ -53,7 +53,7 @@ public final class HostDirectory implements HostVerdicts {
                                 .isEmpty());
     }
 
-    /** The {@link WireVersion} of that host's node, as far as this node has seen. */
+    /** Returns the {@link WireVersion} of a host's node, as far as this node knows. */
     public int speaks(String hostId) {
         return registry.now()
                 .get(HOSTS + hostId)
@@ -62,7 +62,7 @@ public final class HostDirectory implements HostVerdicts {
                 .orElse(WireVersion.CURRENT);
     }
 
-    /** The host whose actor system has this address; the living one, where a dead one had it before. */
+    /** Returns the host whose actor system has this address. A live host takes precedence over a dead one. */
     public Optional<String> hostAt(Address artery) {
         return idAt(HOSTS, artery);
     }
@@ -75,12 +75,12 @@ public final class HostDirectory implements HostVerdicts {
                 .min(Comparator.comparing(id -> !alive(id)));
     }
 
-    /** Whether the host's lease lives, as far as this node has seen. */
+    /** Whether the host's lease is valid, as far as this node knows. */
     public boolean alive(String hostId) {
         return registry.now().get(ALIVE + hostId).isPresent();
     }
 
-    /** Ids of the hosts whose lease lives, in order. */
+    /** Returns the sorted ids of the hosts with a valid lease. */
     public List<String> living() {
         return registry.now().under(ALIVE).stream()
                 .map(entry -> entry.key().substring(ALIVE.length()))
@@ -88,10 +88,10 @@ public final class HostDirectory implements HostVerdicts {
     }
 
     /**
-     * Where a node that (re)starts its actor system asks to be let in: the living hosts, the longest living first, and
-     * itself. Pekko lets the first alone make a new cluster, and only after none of the others answered. Asked for once
-     * this node has seen its own lease granted, every node older than it is in the list; so a newcomer, or a host back
-     * from the dead, never founds a second cluster because the others are slow.
+     * Returns the Pekko seed nodes: the live hosts, oldest lease first, and this host. Pekko lets only the first seed
+     * node found a new cluster, and only if no other responds. Once this node has seen its own lease granted, every
+     * older node is in the list. A new or returning host therefore never founds a second cluster just because the
+     * others are slow.
      */
     public List<Address> seedNodes(String selfId, HostAddress self) {
         Stream<String> living = registry.now().under(ALIVE).stream()
@@ -105,9 +105,9 @@ public final class HostDirectory implements HostVerdicts {
     }
 
     /**
-     * Sends a message to an actor of a host by its path, for example {@code /user/host}; at most once, as always.
+     * Sends a message to an actor on a host, by a path such as {@code /user/host}. Delivery is at most once.
      *
-     * @return false when the host is unknown here
+     * @return false if the host is unknown
      */
     public boolean tell(ActorSystem from, String hostId, String actorPath, ClusterMessage message) {
         Optional<HostAddress> address = address(hostId);
@@ -116,7 +116,10 @@ public final class HostDirectory implements HostVerdicts {
         return address.isPresent();
     }
 
-    /** Dead means: it is in the registry and its lease is not. A host must be entered together with its first lease. */
+    /**
+     * A host is dead if it is in the cluster state without a lease. A host must therefore be registered together with
+     * its first lease.
+     */
     @Override
     public boolean dead(Address artery) {
         return hostAt(artery)
@@ -129,7 +132,7 @@ public final class HostDirectory implements HostVerdicts {
         try {
             return JSON.readTree(entry.value());
         } catch (JsonProcessingException e) {
-            LOG.warn("the registry's {} is no JSON: {}", entry.key(), e.getMessage());
+            LOG.warn("cluster state key {} is not valid JSON: {}", entry.key(), e.getMessage());
             return MissingNode.getInstance();
         }
     }
@@ -141,7 +144,7 @@ public final class HostDirectory implements HostVerdicts {
                     ? Optional.empty()
                     : Optional.of(JSON.treeToValue(address, HostAddress.class));
         } catch (JsonProcessingException | IllegalArgumentException e) {
-            LOG.warn("the registry's {} holds no address: {}", entry.key(), e.getMessage());
+            LOG.warn("cluster state key {} has no valid address: {}", entry.key(), e.getMessage());
             return Optional.empty();
         }
     }

@@ -2,8 +2,8 @@ package dev.stardust.cluster.membership;
 
 import org.apache.pekko.actor.Address;
 
-/** Whether the cluster holds a host for dead. */
+/** Reports whether the cluster has declared a host dead. */
 public interface HostVerdicts {
-    /** True only when the registry has ended the lease of the host whose actor system has this address. */
+    /** Returns true only if the lease of the host with this actor system address has ended in the cluster state. */
     boolean dead(Address artery);
 }

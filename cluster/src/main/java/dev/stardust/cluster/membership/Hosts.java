@@ -21,28 +21,28 @@ import org.apache.pekko.actor.typed.ActorRefResolver;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.AskPattern;
 
-/** The actors of the cluster's hosts, to be asked without a thread that waits. */
+/** Sends asynchronous requests to the actors on any host of the cluster. */
 public final class Hosts {
     private final Supplier<ActorSystem<?>> system;
     private final HostDirectory directory;
     private final Interpreter interpreter;
     private final Map<ActorSystem<?>, Set<Runnable>> open = new ConcurrentHashMap<>();
 
-    /** Speaks to actors of nodes of an older {@link WireVersion}. */
+    /** Translates messages for nodes with an older {@link WireVersion}. */
     @FunctionalInterface
     public interface Interpreter {
         /**
-         * Who is to be told what that actor is to hear.
+         * Returns the actor to which messages for {@code there} must be sent.
          *
-         * @param name that of the actor below {@code /user}
+         * @param name the actor's name under {@code /user}
          */
         <M> ActorRef<M> to(ActorSystem<?> system, String name, ActorRef<M> there);
     }
 
     /**
-     * The hosts as a node reaches them.
+     * Creates the client.
      *
-     * @param system the node's actor system, which may become another
+     * @param system returns the node's current actor system, which changes after a restart
      */
     public Hosts(Supplier<ActorSystem<?>> system, HostDirectory directory, Interpreter interpreter) {
         this.system = system;
@@ -50,7 +50,7 @@ public final class Hosts {
         this.interpreter = interpreter;
     }
 
-    /** An actor of a host by its name below {@code /user}; dead letters when the host is unknown. */
+    /** Returns a host's actor by its name under {@code /user}; dead letters if the host is unknown. */
     public <M> ActorRef<M> actor(String hostId, String name) {
         ActorSystem<?> now = system.get();
         return directory
@@ -61,9 +61,9 @@ public final class Hosts {
     }
 
     /**
-     * Asks one. The stage fails with a {@link ClusterException}.
+     * Sends a request to an actor and returns its response. The stage fails with a {@link ClusterException}.
      *
-     * @param what is being done, for the user
+     * @param what the activity for error messages, such as "starting VM web"
      */
     public <M, R> CompletionStage<R> ask(
             String hostId, String actor, Duration timeout, String what, Function<ActorRef<R>, M> message) {
@@ -75,11 +75,12 @@ public final class Hosts {
                         throw new ClusterException(ErrorCode.TIMEOUT, what + ": " + Causes.text(failure));
                     }
                     if (Causes.of(failure) instanceof TimeoutException) {
-                        // Pekko says the same at once of an unknown host, and of all open questions when it ends.
+                        // Pekko also reports a timeout immediately for an unknown host, and for all open requests when
+                        // it shuts down.
                         boolean waited = System.nanoTime() - askedNs > timeout.toNanos() / 2;
                         String how = waited
-                                ? " did not answer within " + timeout.toSeconds() + " s: "
-                                : " cannot be reached, see 'stardust node ls': ";
+                                ? " did not respond within " + timeout.toSeconds() + " s: "
+                                : " cannot be reached (see 'stardust node ls'): ";
                         throw new ClusterException(ErrorCode.TIMEOUT, "host " + hostId + how + what);
                     }
                     throw new ClusterException(ErrorCode.INTERNAL, what + ": " + Causes.text(failure));
@@ -88,7 +89,7 @@ public final class Hosts {
 
     private static <M, R> CompletionStage<R> asked(
             ActorSystem<?> asker, ActorRef<M> actor, Duration timeout, Function<ActorRef<R>, M> message) {
-        AtomicBoolean timed = new AtomicBoolean(); // Pekko sets its timer before it has the message made.
+        AtomicBoolean timed = new AtomicBoolean(); // Pekko sets its timer before it creates the message.
         try {
             return AskPattern.<M, R>ask(
                     actor,
@@ -99,16 +100,19 @@ public final class Hosts {
                     timeout,
                     asker.scheduler());
         } catch (IllegalStateException e) {
-            // An actor system that ends has no timers, and the next is not there yet.
+            // A terminating actor system has no timers, and its successor has not started yet.
             return CompletableFuture.failedStage(timed.get() ? e : lostTouch());
         }
     }
 
     private static ClusterException lostTouch() {
-        return new ClusterException(ErrorCode.TIMEOUT, "this node has lost touch with the cluster meanwhile");
+        return new ClusterException(ErrorCode.TIMEOUT, "this node lost its connection to the cluster");
     }
 
-    /** The answer to an actor system that has ended never comes, and some are waited for for hours. */
+    /**
+     * Fails the request when its actor system terminates. No response can arrive after that, and some timeouts are
+     * hours long.
+     */
     private <R> CompletionStage<R> whileItLives(ActorSystem<?> asker, CompletionStage<R> answer) {
         CompletableFuture<R> told = new CompletableFuture<>();
         answer.whenComplete((done, failure) -> {
@@ -133,7 +137,7 @@ public final class Hosts {
         return told;
     }
 
-    /** Does it after a while. */
+    /** Runs an asynchronous task after a delay. */
     public static <T> CompletionStage<T> later(Duration delay, Supplier<CompletionStage<T>> what) {
         return CompletableFuture.supplyAsync(
                         () -> null, CompletableFuture.delayedExecutor(delay.toMillis(), TimeUnit.MILLISECONDS))

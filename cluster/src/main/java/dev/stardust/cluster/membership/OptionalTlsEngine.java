@@ -10,8 +10,9 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 
 /**
- * An engine that may let bytes through as they are. Artery has one transport for all connections, and this is where its TLS one can be
- * had to speak with its plain one, whose frames are the same. Those connections go one way, so plain text ends both ways at once.
+ * An SSL engine that can also pass bytes through unencrypted, for a cluster that is switching to TLS. Artery uses one
+ * transport for all connections, and this engine lets its TLS transport talk to its plain one, whose frames are the
+ * same. The connections are one-way, so plain text closes both directions at once.
  */
 final class OptionalTlsEngine extends SSLEngine {
     private final SSLEngine tls;
@@ -27,12 +28,12 @@ final class OptionalTlsEngine extends SSLEngine {
         decided = plain;
     }
 
-    /** A server that speaks as its client does. */
+    /** Returns a server engine that uses TLS or plain text, whichever the client uses. */
     static SSLEngine either(SSLEngine server) {
         return new OptionalTlsEngine(server, false);
     }
 
-    /** A client that speaks plain text. */
+    /** Returns a client engine that uses plain text. */
     static SSLEngine plain(SSLEngine client) {
         return new OptionalTlsEngine(client, true);
     }
@@ -74,7 +75,7 @@ final class OptionalTlsEngine extends SSLEngine {
         return bytes;
     }
 
-    /** Pekko holds back what is to be sent until it has been told once that a handshake has finished. */
+    /** Reports FINISHED once, because Pekko sends nothing until a handshake has finished. */
     private SSLEngineResult result(Status status, int bytes) {
         boolean first = !begun && status == Status.OK;
         begun |= first;

@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.Map;
 import org.apache.pekko.actor.Address;
 
-/** Pekko's settings of a node, where its defaults do not suit machines that outlive their actors. */
+/**
+ * Builds a node's Pekko configuration. It overrides the defaults that do not suit a process whose VMs outlive its actor
+ * system.
+ */
 public final class PekkoConfig {
     private static final Config FIXED = ConfigFactory.parseString(
             """
@@ -19,7 +22,7 @@ public final class PekkoConfig {
               loglevel = INFO
               log-dead-letters = off
               jvm-exit-on-fatal-error = off
-              # Its classes are made at run time, which costs a start, and nobody records.
+              # Unused, and its classes are generated at run time, which slows the start.
               java-flight-recorder.enabled = off
 
               actor {
@@ -28,25 +31,25 @@ public final class PekkoConfig {
                 warn-about-java-serializer-usage = on
               }
 
-              # Timers of ours are seconds; a finer wheel only wakes an idle machine up.
+              # Our timers are in seconds, so a finer tick would only wake an idle host more often.
               scheduler.tick-duration = 50ms
 
               remote.artery {
                 transport = tcp
                 advanced.maximum-frame-size = 256 KiB
                 advanced.maximum-large-frame-size = 2 MiB
-                # A node that is restarted soon is known again by its new system.
+                # Drop quarantined associations soon. A restarted node has a new actor system.
                 advanced.stop-quarantined-after-idle = 60s
               }
 
               cluster {
                 jmx.enabled = off
-                # The registry decides who is dead; Pekko only says who does not answer.
+                # The cluster state decides which hosts are dead. Pekko only reports unreachable ones.
                 down-all-when-unstable = off
-                # How long the longest living host waits for others before it makes a cluster of its own.
+                # How long the oldest live host waits for others before it founds a Pekko cluster.
                 seed-node-timeout = 8s
                 retry-unsuccessful-join-after = 3s
-                # Two busy cores stall a process for seconds.
+                # On a busy host with two cores, a process can stall for seconds.
                 failure-detector.heartbeat-interval = 1s
                 failure-detector.acceptable-heartbeat-pause = 6s
                 failure-detector.threshold = 10.0
@@ -59,7 +62,7 @@ public final class PekkoConfig {
                 run-by-jvm-shutdown-hook = off
                 run-by-actor-system-terminate = on
                 terminate-actor-system = on
-                # A node that is alone, or whose others are dead, does not wait long for their farewell.
+                # A node whose peers are dead does not wait long for them to acknowledge that it leaves.
                 phases.cluster-leave.timeout = 5s
                 phases.cluster-exiting.timeout = 5s
                 phases.cluster-exiting-done.timeout = 3s
@@ -70,9 +73,9 @@ public final class PekkoConfig {
     private PekkoConfig() {}
 
     /**
-     * The whole configuration of an actor system.
+     * Returns the complete configuration of an actor system.
      *
-     * @param self where this node listens and is known
+     * @param self the address that this node listens on and advertises
      * @param seedNodes see {@link HostDirectory#seedNodes}
      */
     public static Config of(HostAddress self, List<Address> seedNodes) {

@@ -19,15 +19,16 @@ import scala.Option;
 import scala.concurrent.duration.FiniteDuration;
 
 /**
- * Downs an unreachable member when, and only when, the registry has ended its host's lease: Pekko's view of who lives
- * follows the registry's and never runs ahead of it. A node that slept through its own removal learns of it when a member
- * says that it is quarantined; it then downs itself, so that its actor system ends and another takes its place. Named by
- * {@code pekko.cluster.downing-provider-class}.
+ * A Pekko downing provider that removes an unreachable member only once its host's lease has ended in the cluster
+ * state. Pekko's membership therefore follows the cluster state and never runs ahead of it.
+ *
+ * <p>A node that missed its own removal learns of it when a member quarantines it. It then downs itself, so that its
+ * actor system restarts. Configured in {@code pekko.cluster.downing-provider-class}.
  */
 public final class RegistryDowning extends DowningProvider {
     private static final Logger LOG = LoggerFactory.getLogger(RegistryDowning.class);
 
-    /** How the provider, which Pekko makes, finds the registry. */
+    /** Passes the {@link HostVerdicts} to the provider, which Pekko instantiates. */
     public static final class Verdicts extends Setup {
         private final HostVerdicts verdicts;
 
@@ -103,7 +104,7 @@ public final class RegistryDowning extends DowningProvider {
                     .build();
         }
 
-        /** Only a member's word counts: a stranger's quarantine is its own affair. */
+        /** Reacts only to a quarantine by a cluster member. */
         private void quarantined(UniqueAddress by) {
             for (Member member : cluster.state().getMembers()) {
                 if (member.address().equals(by.address())
@@ -119,7 +120,7 @@ public final class RegistryDowning extends DowningProvider {
             unreachable.remove(member);
         }
 
-        /** Looks again and again, but only while somebody is unreachable. */
+        /** Polls for as long as any member is unreachable. */
         private void look() {
             for (Member member : unreachable) {
                 if (verdicts.dead(member.address())) {

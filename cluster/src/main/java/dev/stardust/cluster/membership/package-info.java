@@ -1,2 +1,2 @@
-/** The hosts of a cluster: where each is reached, which live, and the actors on them. */
+/** Cluster membership: the hosts' addresses, which hosts are alive, and messaging to their actors. */
 package dev.stardust.cluster.membership;

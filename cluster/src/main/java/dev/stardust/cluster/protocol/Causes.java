@@ -4,11 +4,11 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 
-/** Looks through what stages and futures wrap around a failure. */
+/** Unwraps the exceptions that futures and completion stages put around a failure. */
 public final class Causes {
     private Causes() {}
 
-    /** What failed in the first place. */
+    /** Returns the underlying failure. */
     public static Throwable of(Throwable failure) {
         Throwable cause = failure;
         while ((cause instanceof CompletionException || cause instanceof ExecutionException)
@@ -18,11 +18,11 @@ public final class Causes {
         return cause;
     }
 
-    /** What to tell of it: its message, or its name where it has none. */
+    /** Returns the underlying failure's message, or its class name if it has no message. */
     public static String text(Throwable failure) {
         Throwable cause = of(failure);
         if (cause instanceof TimeoutException && cause.getMessage() == null) {
-            return "no answer in time";
+            return "timed out waiting for a response";
         }
         return cause.getMessage() == null ? cause.toString() : cause.getMessage();
     }

@@ -2,7 +2,10 @@ package dev.stardust.cluster.protocol;
 
 import java.util.Objects;
 
-/** A failure whose text tells the user what failed and what to do next. */
+/**
+ * An error whose message tells the user what failed and what to do next. Its {@link ErrorCode} determines the exit
+ * code.
+ */
 public final class ClusterException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.protocol;
 
 /**
- * What may cross from one node to another: records whose type is registered in {@link WireTypes}. An actor's own
- * commands that stay on its node need not be one.
+ * Marks a message that may be sent between nodes. It must be a record that is registered in {@link WireTypes}. Messages
+ * that stay on one node do not need this.
  */
 public interface ClusterMessage {}

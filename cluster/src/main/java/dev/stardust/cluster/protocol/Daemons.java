@@ -8,14 +8,14 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Threads that keep no process from ending. */
+/** Creates and manages daemon threads, which do not keep the JVM from exiting. */
 public final class Daemons {
     private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
     private static final long FINISH_S = 5;
 
     private Daemons() {}
 
-    /** Makes them with that name. */
+    /** Returns a factory for daemon threads with this name. */
     public static ThreadFactory named(String name) {
         return task -> {
             Thread thread = new Thread(task, name);
@@ -24,14 +24,14 @@ public final class Daemons {
         };
     }
 
-    /** One, for tasks in their order. */
+    /** Returns a single-threaded executor on a daemon thread. */
     public static ScheduledExecutorService one(String name) {
         return Executors.newSingleThreadScheduledExecutor(named(name));
     }
 
     /**
-     * Ends a thread whose files the next owner takes over: waits until it has done what is due, and drops what is not. After
-     * {@value #FINISH_S} s it waits no longer. For one caller at a time.
+     * Stops an executor before another owner takes over its files. Waits up to {@value #FINISH_S} s for the tasks that
+     * are due, and drops those scheduled for later. Not thread-safe.
      */
     public static void finish(ExecutorService thread, String what) {
         try {
@@ -39,14 +39,14 @@ public final class Daemons {
                 thread.execute(thread::shutdownNow);
             }
             if (!thread.awaitTermination(FINISH_S, TimeUnit.SECONDS)) {
-                LOG.warn("{} is not over after {} s", what, FINISH_S);
+                LOG.warn("{} has not finished after {} s", what, FINISH_S);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** Has a task done again and again, also after it has failed. */
+    /** Runs a task periodically, and keeps running it after failures. */
     public static void every(ScheduledExecutorService thread, long ms, String what, Runnable task) {
         var unused = thread.scheduleWithFixedDelay(
                 () -> {
@@ -54,7 +54,7 @@ public final class Daemons {
                         task.run();
                     } catch (RuntimeException e) {
                         if (!thread.isShutdown()) {
-                            LOG.info("{} has to wait: {}", what, Causes.text(e));
+                            LOG.info("{} failed, will retry: {}", what, Causes.text(e));
                         }
                     }
                 },

@@ -1,16 +1,16 @@
 package dev.stardust.cluster.protocol;
 
-/** The kinds of failure that a user meets, each with the exit code of the command line. */
+/** The categories of user-visible errors, each with its command-line exit code. */
 public enum ErrorCode {
     /** A defect or an unexpected failure. */
     INTERNAL(1),
-    /** The request itself is wrong. */
+    /** The request is invalid. */
     USAGE(2),
     NOT_FOUND(3),
-    /** It exists already, or somebody else changed it meanwhile. */
+    /** The object already exists, or was changed concurrently. */
     CONFLICT(4),
     TIMEOUT(5),
-    /** Not possible as things are: a prerequisite or a capacity is missing. */
+    /** The request is not possible now, because a prerequisite or capacity is missing. */
     REFUSED(6);
 
     private final int exitCode;

@@ -10,11 +10,12 @@ import org.apache.pekko.serialization.SerializerWithStringManifest;
 import org.apache.pekko.serialization.jackson.JacksonObjectMapperProvider;
 
 /**
- * {@link ClusterMessage}s as Jackson CBOR; the manifest is the id and version of {@link WireTypes}, and the bytes name no
- * type, so a sender cannot choose a class to be made here. Actor references work. Pekko makes one per actor system.
+ * The Pekko serializer that encodes {@link ClusterMessage}s, including actor references, as Jackson CBOR. The manifest
+ * is the id and version from {@link WireTypes}. The bytes contain no class names, so a sender cannot choose which class
+ * is instantiated.
  */
 public final class StableCborSerializer extends SerializerWithStringManifest {
-    /** Pekko's number of this serializer on the wire: never to change. */
+    /** The serializer's id on the wire. It must never change. */
     public static final int IDENTIFIER = 77_001;
 
     private final ExtendedActorSystem system;
@@ -27,10 +28,10 @@ public final class StableCborSerializer extends SerializerWithStringManifest {
                 .setup()
                 .get(WireTypes.class)
                 .orElseThrow(() -> new IllegalStateException(
-                        "the actor system " + system.name() + " was started without WireTypes in its set-up"));
+                        "the actor system " + system.name() + " was started without WireTypes in its setup"));
     }
 
-    /** Asked for late: Pekko forbids it while the serialization extension is being made. */
+    /** Lazy, because Pekko forbids this lookup while it creates the serialization extension. */
     private ObjectMapper mapper() {
         ObjectMapper known = mapper;
         if (known == null) {
@@ -57,7 +58,7 @@ public final class StableCborSerializer extends SerializerWithStringManifest {
         try {
             return mapper().writeValueAsBytes(message);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot write a " + manifest(message), e);
+            throw new UncheckedIOException("cannot serialize message " + manifest(message), e);
         }
     }
 

@@ -6,25 +6,26 @@ import java.util.Optional;
 import org.apache.pekko.actor.setup.Setup;
 
 /**
- * The message types that cross the wire, by stable short ids with a version: class names never do. Each module registers
- * its types into one instance when the node starts; the {@link StableCborSerializer} of an actor system finds it in the
- * system's set-up. An id with a new version is a new type: both may be registered, so that neighbouring versions of the
- * software understand each other.
+ * Maps the message types that are sent between nodes to stable, versioned ids, so that class names never appear on the
+ * wire. Each module registers its types in one instance at startup, and {@link StableCborSerializer} finds it in the
+ * actor system's setup. Several versions of an id may be registered, so that adjacent Stardust versions can
+ * communicate.
  */
 public final class WireTypes extends Setup {
     private final Map<String, Class<? extends ClusterMessage>> types = new HashMap<>();
     private final Map<Class<?>, String> manifests = new HashMap<>();
 
     /**
-     * Gives a message type its place on the wire.
+     * Registers a message type.
      *
-     * @param id for example {@code host.start-vm}; lower case letters, digits, dots and hyphens
+     * @param id lower-case letters, digits, dots and hyphens; for example {@code host.start-vm}
      * @param version from 1
-     * @throws IllegalArgumentException when the id and version or the class is registered already, or the id is malformed
+     * @throws IllegalArgumentException if the id is malformed, or if the class or the id and version are already
+     *     registered
      */
     public synchronized WireTypes register(String id, int version, Class<? extends ClusterMessage> type) {
         if (!id.matches("[a-z][a-z0-9.-]{0,62}") || version < 1) {
-            throw new IllegalArgumentException("not a wire type id and version: " + id + " " + version);
+            throw new IllegalArgumentException("invalid wire type id or version: " + id + " " + version);
         }
         if (!type.isRecord()) {
             throw new IllegalArgumentException("wire type " + id + " must be a record: " + type.getName());
@@ -33,7 +34,7 @@ public final class WireTypes extends Setup {
         Class<?> taken = types.get(manifest);
         if (taken != null) {
             throw new IllegalArgumentException(
-                    "wire type " + manifest + " of " + type.getName() + " is already that of " + taken.getName());
+                    "cannot register " + type.getName() + " as wire type " + manifest + ": that id belongs to " + taken.getName());
         }
         String other = manifests.get(type);
         if (other != null) {

@@ -1,2 +1,2 @@
-/** What messages between nodes have in common, and the failures that users meet. */
+/** The serialization and versioning of messages between nodes, and the error types that users see. */
 package dev.stardust.cluster.protocol;

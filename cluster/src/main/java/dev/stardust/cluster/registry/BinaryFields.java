@@ -7,7 +7,10 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
-/** Texts and counts as the registry's log entries and snapshots hold them: big-endian, lengths checked before use. */
+/**
+ * Reads and writes the strings and counts in Raft log entries and snapshots. Values are big-endian, and lengths are
+ * checked before use.
+ */
 final class BinaryFields {
     private BinaryFields() {}
 
@@ -27,7 +30,7 @@ final class BinaryFields {
                     .decode(ByteBuffer.wrap(bytes))
                     .toString();
         } catch (CharacterCodingException e) {
-            throw new IOException("a text is not UTF-8", e);
+            throw new IOException("a string is not valid UTF-8", e);
         }
     }
 

@@ -7,14 +7,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * What is to be written while all that it was decided by is still so.
+ * An optimistic update of the cluster state: writes that apply only if the values that they were based on are
+ * unchanged.
  *
- * @param when what it was decided by
- * @param then what to write; nothing is fine, too
- * @param answer what is answered once it is written
+ * @param when the conditions that the decision was based on
+ * @param then the writes; may be empty
+ * @param answer the result to return once the writes have applied
  */
 public record Change<T>(List<Compare> when, List<Op> then, T answer) {
-    /** Each failed attempt means that another change was applied: this many in a row are a fault somewhere. */
+    /** Each failed attempt means that another change applied. This many in a row indicate a bug. */
     static final int ATTEMPTS = 100;
 
     public Change {
@@ -35,7 +36,7 @@ public record Change<T>(List<Compare> when, List<Op> then, T answer) {
                             return CompletableFuture.completedFuture(change.answer);
                         }
                         if (left <= 1) {
-                            throw new RegistryException(what + ": others changed the same " + ATTEMPTS + " times");
+                            throw new RegistryException(what + ": gave up after " + ATTEMPTS + " conflicts with concurrent changes to the cluster state");
                         }
                         return attempt(registry, what, decide, left - 1);
                     });

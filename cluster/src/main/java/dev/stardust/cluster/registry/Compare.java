@@ -20,6 +20,6 @@ public sealed interface Compare {
     /** The lease is expired or was never granted. */
     record LeaseDead(String lease) implements Compare {}
 
-    /** The lease is alive and was last renewed at this revision: nobody has renewed it since it was looked at. */
+    /** The lease is alive and was last renewed at this revision. */
     record LeaseAtRevision(String lease, long renewRevision) implements Compare {}
 }

@@ -8,11 +8,11 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
-/** Files that are there whole or not at all after a crash. */
+/** Writes files atomically and durably: after a crash, a file has either its old or its new content. */
 public final class DurableFiles {
     private DurableFiles() {}
 
-    /** Puts these bytes in its place. */
+    /** Replaces the file's content with these bytes. */
     public static void replace(Path file, byte[] bytes) throws IOException {
         Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
         try (FileOutputStream out = new FileOutputStream(temporary.toFile())) {
@@ -22,13 +22,16 @@ public final class DurableFiles {
         publish(temporary, file);
     }
 
-    /** Gives an fsynced file its name, durably. */
+    /** Renames an fsynced file durably. */
     static void publish(Path temporary, Path file) throws IOException {
         Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         syncFolder(file.toAbsolutePath().getParent());
     }
 
-    /** Makes the names in a folder durable. Java opens no folder on Windows: there that is left to the file system's journal. */
+    /**
+     * Syncs a directory's entries. Does nothing on Windows, where Java cannot open a directory and the file system's
+     * journal must suffice.
+     */
     public static void syncFolder(Path folder) throws IOException {
         if (!System.getProperty("os.name").startsWith("Windows")) {
             try (FileChannel names = FileChannel.open(folder, StandardOpenOption.READ)) {

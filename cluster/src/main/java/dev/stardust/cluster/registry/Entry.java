@@ -1,12 +1,12 @@
 package dev.stardust.cluster.registry;
 
 /**
- * One key of the registry.
+ * One key and value in the cluster state.
  *
  * @param key slash-separated, for example {@code vms/web-1}
  * @param value UTF-8 JSON
- * @param createRevision revision of the transaction that created the key
- * @param modRevision revision of the transaction that last wrote it
- * @param lease id of the lease that the key lives by, empty when it lives until deleted
+ * @param createRevision the revision of the transaction that created the key
+ * @param modRevision the revision of the transaction that last wrote it
+ * @param lease the id of the lease that the key is attached to; empty if it has none
  */
 public record Entry(String key, String value, long createRevision, long modRevision, String lease) {}

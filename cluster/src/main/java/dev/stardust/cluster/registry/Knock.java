@@ -10,13 +10,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Finds out whether voters are there at all: it connects to their ports, hangs up its side and waits for any reaction. A node's network
- * threads give one also while it elects, waits for its disk, or is of another version; none comes where it is frozen, has ended, or is cut off.
+ * Probes whether Raft voters are reachable. It connects to each port, half-closes the connection and waits for any
+ * reaction. A node reacts even during an election, while its disk is stalled, or if it runs another version. It does
+ * not react if it is frozen, stopped or partitioned.
  */
 final class Knock {
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    /** Between two tries at a port that refuses: a server may be starting anew. */
+    /** The retry interval for a port that refuses connections, whose server may be restarting. */
     private static final long AGAIN_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final String address;
@@ -29,13 +30,16 @@ final class Knock {
         this.address = address;
     }
 
-    /** Whether so many of these {@code host:port} answer within the time; blocks until that is known. */
+    /**
+     * Whether at least {@code needed} of these {@code host:port} addresses respond in time. Blocks until that is known.
+     */
     static boolean isAnswered(List<String> addresses, int needed, long withinMs) {
         List<Knock> knocks = addresses.stream().map(Knock::new).toList();
         long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(withinMs);
         try {
             for (boolean first = true; ; first = false) {
-                // The last look is after the end, and never the first: a pause of this process is no silence of others.
+                // Always poll once more after the deadline, so that a pause of this process is not mistaken for
+                // unreachable peers.
                 boolean last = !first && System.nanoTime() - endNs >= 0;
                 if (knocks.stream().filter(Knock::look).count() >= needed) {
                     return true;

@@ -7,7 +7,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Ends leases while this node leads: the thread around {@link LeaseExpirerCore}. Runs on every node. */
+/**
+ * Expires leases that were not renewed. It runs {@link LeaseExpirerCore} on a thread on every node, but acts only on
+ * the leader.
+ */
 public final class LeaseExpirer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseExpirer.class);
     private static final long TICK_MS = 250;
@@ -29,9 +32,9 @@ public final class LeaseExpirer implements AutoCloseable {
     }
 
     /**
-     * Starts to look at the leases whenever this node leads.
+     * Starts checking the leases.
      *
-     * @param marginMs waited beyond each ttl
+     * @param marginMs the extra time to wait after each TTL
      */
     public static LeaseExpirer start(RaftRegistry registry, long marginMs) {
         LeaseExpirer expirer = new LeaseExpirer(registry, marginMs);
@@ -43,7 +46,7 @@ public final class LeaseExpirer implements AutoCloseable {
         try {
             endThoseNotRenewed();
         } catch (RuntimeException e) {
-            LOG.error("looking at the leases; going on", e); // a thrown tick would be the last one
+            LOG.error("cannot check the leases; will retry", e); // An exception would cancel all later ticks.
         }
     }
 
@@ -53,9 +56,9 @@ public final class LeaseExpirer implements AutoCloseable {
             Op.LeaseEnd what = (Op.LeaseEnd) end.then().get(0);
             var unused = registry.commit(end).whenComplete((result, error) -> {
                 if (error != null) {
-                    LOG.warn("ending lease {} failed, looking again: {}", what.lease(), error.getMessage());
+                    LOG.warn("cannot expire lease {}, will retry: {}", what.lease(), error.getMessage());
                 } else if (result.applied()) {
-                    // Those of bookings and of names are meant to run out.
+                    // The leases of reservations and names are meant to expire.
                     boolean ofHost = what.lease().startsWith(LeaseKeeper.leaseOf(""));
                     LOG.atLevel(ofHost ? Level.WARN : Level.DEBUG)
                             .log("lease {} ended: {}", what.lease(), what.reason());

@@ -11,12 +11,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Which leases the leader ends: those whose renew revision it has itself seen unchanged for their ttl and a margin, also
- * while it still followed: a renewal is sent before any node sees it. The end is conditional on the term and on the
- * revision that was looked at, so a late decision does not apply.
+ * Decides which leases the leader expires: those that it has seen unrenewed for their TTL plus a margin. Time observed
+ * as a follower counts too, because a renewal is sent before any node sees it. Each expiry is conditional on the term
+ * and the observed revision, so a late decision does not apply.
  *
- * <p>Nobody could renew during an election, and renewals may be waiting behind a process that was not running for a while.
- * After either each lease has half its ttl at least, which is two renewals; one whose time was over has all of it again.
+ * <p>Hosts cannot renew during an election, and renewals may be queued while this process is paused. After either
+ * event, each lease gets at least half its TTL, which allows two renewals. A lease whose time had run out gets its full
+ * TTL again.
  */
 public final class LeaseExpirerCore {
     private record Seen(long renewRevision, long sinceNs) {}
@@ -29,10 +30,10 @@ public final class LeaseExpirerCore {
     private long lastTickNs;
 
     /**
-     * A leader that has seen nothing yet.
+     * Creates an expirer that has seen no leases yet.
      *
-     * @param marginMs added to each ttl: how much clocks may differ in rate over a ttl
-     * @param longestGapMs a longer time between two ticks means that this process was stopped
+     * @param marginMs added to each TTL to allow for clock drift
+     * @param longestGapMs a longer gap between two ticks means that this process was paused
      */
     public LeaseExpirerCore(long marginMs, long longestGapMs, Supplier<String> requestIds) {
         this.marginMs = marginMs;
@@ -41,11 +42,11 @@ public final class LeaseExpirerCore {
     }
 
     /**
-     * Looks at the leases; to be called a few times a second.
+     * Checks the leases. Call a few times a second.
      *
-     * @param currentTerm the term in which this node leads, empty when it does not
-     * @param leases the living leases as this node knows them
-     * @return transactions to commit; each may be asked for again after another ttl
+     * @param currentTerm the term in which this node is the leader; empty if it is not
+     * @param leases the live leases as this node knows them
+     * @return the transactions to commit; each may be returned again after another TTL
      */
     public List<Txn> tick(long nowNs, OptionalLong currentTerm, List<Registry.LeaseView> leases) {
         if (!currentTerm.equals(term) || nowNs - lastTickNs > longestGapNs) {

@@ -11,9 +11,12 @@ import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Holds a host's lease: the thread around {@link LeaseKeeperCore}. */
+/**
+ * Acquires and renews a host's lease, which shows the cluster that the host is alive. It runs {@link LeaseKeeperCore}
+ * on a thread.
+ */
 public final class LeaseKeeper implements AutoCloseable {
-    /** Prefix of the keys of hosts that were given up: they get no lease any more. */
+    /** The key prefix for removed hosts, which can no longer get a lease. */
     public static final String REMOVED = "removed/";
 
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
@@ -47,21 +50,21 @@ public final class LeaseKeeper implements AutoCloseable {
         return "host-" + hostId;
     }
 
-    /** The key that is there while the host's lease lives; its value is the boot id. */
+    /** Returns the key that exists while the host's lease is valid. Its value is the boot id. */
     public static String aliveKey(String hostId) {
         return "alive/" + hostId;
     }
 
     /**
-     * Asks for the lease and renews it every quarter of {@code ttlMs} until closed.
+     * Acquires the lease and renews it every quarter of {@code ttlMs} until closed.
      *
-     * @param bootId unique to this process: a lease taken over by a later process is lost to this one
-     * @param clockNs monotonic, best one that goes on while the machine sleeps
+     * @param bootId unique to this process, so that it notices when a later process takes the lease over
+     * @param clockNs a monotonic clock, preferably one that keeps running while the host is suspended
      */
     public static LeaseKeeper start(
             Registry registry, String hostId, String bootId, long ttlMs, LongSupplier clockNs, LeaseListener listener) {
         if (ttlMs < 100) {
-            throw new IllegalArgumentException("a lease of " + ttlMs + " ms cannot be kept");
+            throw new IllegalArgumentException("a lease TTL of " + ttlMs + " ms is too short: the minimum is 100 ms");
         }
         LeaseKeeper keeper = new LeaseKeeper(registry, hostId, bootId, ttlMs, clockNs, listener);
         var unused = keeper.thread.scheduleWithFixedDelay(keeper::tick, 0, ttlMs / 16, TimeUnit.MILLISECONDS);
@@ -75,7 +78,8 @@ public final class LeaseKeeper implements AutoCloseable {
     private void run(List<LeaseKeeperCore.Effect> effects) {
         for (LeaseKeeperCore.Effect effect : effects) {
             if (effect instanceof LeaseKeeperCore.Effect.Send send) {
-                // A renewal whose answer cannot come would only put off the time from which others may start its VMs.
+                // Renew only if responses can arrive. An unconfirmed renewal would only delay the failover of this
+                // host's VMs.
                 var unused = registry.heard()
                         .thenComposeAsync(heard -> registry.commit(send.txn()), this::onThread)
                         .whenComplete((result, error) -> onThread(() -> answered(send.attempt(), result, error)));
@@ -90,19 +94,19 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private void answered(long attempt, TxnResult result, Throwable error) {
         if (error != null) {
-            LOG.warn("a renewal of {} is not confirmed: {}", lease, error.getMessage());
+            LOG.warn("the renewal of lease {} was not confirmed: {}", lease, error.getMessage());
             core.failed(attempt);
         } else {
             run(core.answered(attempt, result.applied()));
         }
     }
 
-    /** A failure in one call must not end the renewals. */
+    /** Catches exceptions, so that one failure does not stop the renewals. */
     private void tell(Runnable call) {
         try {
             call.run();
         } catch (RuntimeException e) {
-            LOG.error("keeping lease {}", lease, e);
+            LOG.error("unexpected error while renewing lease {}", lease, e);
         }
     }
 
@@ -110,14 +114,14 @@ public final class LeaseKeeper implements AutoCloseable {
         try {
             thread.execute(work);
         } catch (RejectedExecutionException e) {
-            LOG.debug("closed: an answer is dropped", e);
+            LOG.debug("dropped a response because the lease keeper is closed", e);
         }
     }
 
     /**
-     * Stops renewing and ends the lease at once: for a host that leaves in good order.
+     * Stops renewing and ends the lease immediately, for a host that shuts down gracefully.
      *
-     * @param with what is changed together with that
+     * @param with further operations for the same transaction
      */
     public CompletionStage<TxnResult> release(String reason, Op... with) {
         close();
@@ -126,7 +130,7 @@ public final class LeaseKeeper implements AutoCloseable {
         return registry.commit(new Txn(UUID.randomUUID().toString(), List.of(ours), ops));
     }
 
-    /** Stops renewing; the lease lives until its time is over. */
+    /** Stops renewing. The lease stays valid until it expires. */
     @Override
     public void close() {
         thread.shutdownNow();

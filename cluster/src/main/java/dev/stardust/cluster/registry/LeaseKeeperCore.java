@@ -8,13 +8,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * When a host renews its lease and until when it holds it. Time counts from the moment a renewal was sent: whoever ends
- * the lease can only start to count later.
+ * Decides when a host renews its lease, and until when the lease is certainly valid. The validity counts from the time
+ * a renewal was sent, because the leader can only start counting later.
  */
 public final class LeaseKeeperCore {
-    /** What is to be done. */
+    /** An action for the caller to perform. */
     public sealed interface Effect {
-        /** Commit the transaction and tell the outcome under this number. */
+        /** Commit the transaction, and report the result under this attempt number. */
         record Send(long attempt, Txn txn) implements Effect {}
 
         record Confirmed(long untilNs) implements Effect {}
@@ -47,7 +47,7 @@ public final class LeaseKeeperCore {
         this.requestIds = requestIds;
     }
 
-    /** To be called often; sends every quarter of the ttl, whether or not earlier attempts have answered. */
+    /** Call frequently. Sends a renewal every quarter of the TTL, even if earlier attempts have no response yet. */
     public List<Effect> tick(long nowNs) {
         if (started && nowNs - nextSendNs < 0) {
             return List.of();
@@ -66,7 +66,7 @@ public final class LeaseKeeperCore {
                 List.of(new Op.LeaseRenew(lease, ttlMs), new Op.Put(aliveKey, bootId, lease)));
     }
 
-    /** Only while the lease is the one this process was granted: an ended lease is never revived silently. */
+    /** Renews only the lease that this process was granted, so that an expired lease is never revived unnoticed. */
     private Txn renewal() {
         return new Txn(
                 requestIds.get(),
@@ -93,7 +93,7 @@ public final class LeaseKeeperCore {
         return effects;
     }
 
-    /** The outcome of an attempt stayed unknown: it confirms nothing. */
+    /** Records that an attempt's result is unknown. Such an attempt confirms nothing. */
     public void failed(long attempt) {
         underWay.remove(attempt);
     }
@@ -102,7 +102,7 @@ public final class LeaseKeeperCore {
         held = false;
         confirmed = false;
         underWay.clear();
-        started = false; // asks for a new one with the next tick
+        started = false; // The next tick requests a new lease.
         return List.of(new Effect.Lost());
     }
 }

@@ -1,17 +1,17 @@
 package dev.stardust.cluster.registry;
 
-/** Told of this host's own lease, one call after the other. */
+/** Is notified when this host's lease is renewed or lost. Calls never overlap. */
 public interface LeaseListener {
     /**
      * A renewal is known to have applied.
      *
-     * @param untilNs instant of the keeper's clock until which nobody can have taken this host for dead
+     * @param untilNs the time, on the keeper's clock, before which the cluster cannot declare this host dead
      */
     void confirmedUntil(long untilNs);
 
     /**
-     * The cluster has ended this host's lease: what it ran may run elsewhere. The keeper asks for a new lease after this
-     * call has returned.
+     * The cluster has ended this host's lease, so its VMs may be running elsewhere. The keeper requests a new lease
+     * after this call returns.
      */
     void lost();
 }

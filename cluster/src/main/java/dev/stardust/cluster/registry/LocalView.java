@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What this node has applied, its watches, and those who wait for an index. It outlives the Raft server: one that
- * restarts replays its log, and what was shown before is not shown again.
+ * This node's copy of the cluster state, with its watches and the readers that wait for a log index. It outlives the
+ * Raft server, and ignores the entries that a restarted server replays.
  */
 final class LocalView {
     private static final Logger LOG = LoggerFactory.getLogger(LocalView.class);
@@ -38,7 +38,7 @@ final class LocalView {
         return state;
     }
 
-    /** A transaction was applied. */
+    /** Publishes the state after a transaction. */
     void applied(RegistryState next, List<WatchEvent> events) {
         if (next.index() <= state.index()) {
             return;
@@ -50,7 +50,7 @@ final class LocalView {
         });
     }
 
-    /** A snapshot was loaded: from disk at the start, or from the leader. */
+    /** Publishes a snapshot that was loaded from disk or received from the leader. */
     void installed(RegistryState next) {
         applied(next, List.of(new WatchEvent.Resync(next.revision())));
     }
@@ -67,7 +67,7 @@ final class LocalView {
         }
     }
 
-    /** The state as soon as it holds every transaction up to the log index {@code index}, and the watches know. */
+    /** Returns the state once it includes log index {@code index} and the watches have been notified. */
     CompletableFuture<RegistryState> at(long index) {
         CompletableFuture<RegistryState> future = new CompletableFuture<>();
         synchronized (waiting) {
@@ -94,7 +94,7 @@ final class LocalView {
         try {
             thread.execute(work);
         } catch (RejectedExecutionException e) {
-            LOG.debug("closed: an event is dropped", e);
+            LOG.debug("dropped a watch event because the node is stopping", e);
         }
     }
 
@@ -106,7 +106,7 @@ final class LocalView {
             try {
                 listener.accept(events);
             } catch (RuntimeException e) {
-                LOG.error("a watch of the registry failed on {}", events, e);
+                LOG.error("a cluster state watch failed on {}", events, e);
             }
         }
     }

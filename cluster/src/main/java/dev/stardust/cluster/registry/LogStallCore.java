@@ -6,24 +6,24 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * When a leader gives up because its disk stalls. Ratis commits nothing that the leader itself has not synced, while the leader's
- * heartbeats keep the others from electing: no lease of any host would be renewed.
+ * Decides when a Raft leader steps down because its disk has stalled. Ratis commits only entries that the leader has
+ * synced, and the leader's heartbeats prevent an election. Without this check, no host could renew its lease.
  */
 final class LogStallCore {
-    /** What is to be done. */
+    /** An action for the caller to perform. */
     sealed interface Effect {
-        /** That voter is to stand for election at once. */
+        /** Transfer the leadership to this voter. */
         record HandOver(String voter) implements Effect {}
 
-        /** The others are to elect in their own time. */
+        /** Step down, and let the others hold an election. */
         record StepDown() implements Effect {}
     }
 
     /**
-     * A leader's log.
+     * The state of the leader's log.
      *
-     * @param synced index of the last entry that is on its own disk
-     * @param others the same of each other voter, by its id
+     * @param synced the index of the last entry on the leader's disk
+     * @param others that index for each other voter, by id
      */
     record Log(long term, long synced, Map<String, Long> others) {}
 
@@ -32,12 +32,12 @@ final class LogStallCore {
     private long dueNs;
     private boolean asked;
 
-    /** @param patienceMs how long its disk may make no progress with what the others have synced */
+    /** @param patienceMs how long the disk may make no progress on entries that the others have synced */
     LogStallCore(long patienceMs) {
         patienceNs = TimeUnit.MILLISECONDS.toNanos(patienceMs);
     }
 
-    /** To be called a few times a second; with no log while this peer does not lead. */
+    /** Call a few times a second. {@code leading} is empty while this peer is not the leader. */
     Optional<Effect> tick(long nowNs, Optional<Log> leading) {
         Log log = leading.filter(LogStallCore::othersDoWithoutIt).orElse(null);
         if (log == null || behind == null || log.term() != behind.term() || log.synced() != behind.synced()) {
@@ -51,7 +51,7 @@ final class LogStallCore {
         }
         dueNs = nowNs + patienceNs / 2;
         if (asked) {
-            // Ratis hands nothing over while members change, and the heir may have failed.
+            // Ratis refuses a transfer during a membership change, and the chosen voter may have failed.
             return Optional.of(new Effect.StepDown());
         }
         asked = true;
@@ -59,7 +59,7 @@ final class LogStallCore {
                 .getKey()));
     }
 
-    /** Where its own disk is needed for a majority, or all are slow, another leader would do no better. */
+    /** Whether a majority is ahead without this leader. Otherwise another leader would do no better. */
     private static boolean othersDoWithoutIt(Log log) {
         long ahead = log.others().values().stream()
                 .filter(synced -> synced > log.synced())

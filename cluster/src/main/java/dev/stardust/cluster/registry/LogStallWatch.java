@@ -15,7 +15,10 @@ import org.apache.ratis.server.RaftServer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Has this peer give up leading when its disk stalls: the shell around {@link LogStallCore}. Touches no file itself. */
+/**
+ * Makes this peer give up the Raft leadership when its disk stalls, as {@link LogStallCore} decides. It does no file
+ * I/O itself.
+ */
 final class LogStallWatch {
     static final long TICK_MS = 250;
 
@@ -29,7 +32,7 @@ final class LogStallWatch {
     LogStallWatch(RaftHost host, long electionMs) {
         this.host = host;
         this.electionMs = electionMs;
-        // As long as the others would bear with a leader that is silent.
+        // As long as the followers would wait for a silent leader.
         core = new LogStallCore(2 * electionMs);
     }
 
@@ -37,7 +40,7 @@ final class LogStallWatch {
         try {
             core.tick(System.nanoTime(), host.division().flatMap(this::log)).ifPresent(this::giveUp);
         } catch (RuntimeException e) {
-            LOG.debug("the log cannot be looked at just now", e); // a thrown tick would be the last one
+            LOG.debug("cannot inspect the Raft log right now", e); // An exception would cancel all later ticks.
         }
     }
 
@@ -47,7 +50,7 @@ final class LogStallWatch {
         if (matched == null) {
             return Optional.empty();
         }
-        // In the same order, unless members change in between.
+        // In the same order as the match indices, unless the membership changes in between.
         List<ServerRpcProto> followers = info.getRoleInfoProto().getLeaderInfo().getFollowerInfoList();
         RaftMembers.Membership members = RaftMembers.Membership.of(division.getRaftConf());
         Map<String, Long> others = new HashMap<>();
@@ -68,10 +71,10 @@ final class LogStallWatch {
                     .transferLeadershipAsync(new TransferLeadershipRequest(
                             clientId, host.selfId(), host.groupId(), CallId.getAndIncrement(), heir, electionMs));
             LOG.warn(
-                    "this host's disk does not take the registry's log: {} is to lead",
-                    heir == null ? "another" : heir);
+                    "this host's disk has stalled on the cluster state log: transferring the leadership to {}",
+                    heir == null ? "another voter" : heir);
         } catch (IOException e) {
-            LOG.warn("this host's disk does not take the registry's log, and it cannot give up leading", e);
+            LOG.warn("this host's disk has stalled on the cluster state log, and the leadership cannot be" + " transferred", e);
         }
     }
 }

@@ -6,15 +6,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.protocol.RaftPeer;
 
-/** Tells soon whether a majority of the voters can be reached at all, with or without a leader. For any thread. */
+/** Quickly checks whether a majority of the Raft voters is reachable, even if there is no leader. Thread-safe. */
 final class MajorityCheck {
-    /** A leader that works confirms a read well within this; then nobody is knocked at. */
+    /** A healthy leader confirms a read well within this time, and then no probes are needed. */
     private static final long READ_MS = 200;
 
-    /** Long enough for a first packet that was lost to be sent again. */
+    /** Long enough for a lost first packet to be retransmitted. */
     private static final long KNOCK_MS = 1_800;
 
-    /** Requests that come in a burst share an answer. */
+    /** A burst of requests shares one result. */
     private static final long GOOD_FOR_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final RaftHost host;
@@ -37,12 +37,12 @@ final class MajorityCheck {
                 .filter(peer -> !peer.getId().equals(host.selfId()))
                 .map(RaftPeer::getAddress)
                 .toList();
-        // None are known while the server starts anew, which says nothing of the others.
+        // No voters are known while the server restarts, which does not mean that they are unreachable.
         if (others.isEmpty()) {
             return true;
         }
         int needed = voters.size() / 2 + 1 - (voters.size() - others.size());
-        // A leader answers its own reads without a word to others while it has committed nothing new.
+        // A leader that has committed nothing new serves its own reads without contacting the others.
         boolean leads = host.leader().equals(Optional.of(host.selfId()));
         boolean reached = leads ? Knock.isAnswered(others, needed, KNOCK_MS) : readsOrKnocks(others, needed);
         if (reached) {
@@ -52,8 +52,8 @@ final class MajorityCheck {
     }
 
     private boolean readsOrKnocks(List<String> others, int needed) {
-        // With the time of a whole attempt: one that runs out drops the connection that other calls are on.
-        CompletableFuture<Boolean> read = caller.read(RaftProperty.ATTEMPT_MS, "looking for a majority")
+        // Use the full attempt timeout, because a timed-out attempt drops the connection that other calls share.
+        CompletableFuture<Boolean> read = caller.read(RaftProperty.ATTEMPT_MS, "checking for a majority")
                 .handle((answer, failure) -> failure == null);
         return read.copy()
                         .completeOnTimeout(false, READ_MS, TimeUnit.MILLISECONDS)

@@ -17,9 +17,12 @@ import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.util.LifeCycle;
 
 /**
- * Ratis's gRPC, with reads that do not wait for the next regular heartbeat. For a read Ratis asks for a heartbeat and only then notes
- * which answers will count (ReadIndexHeartbeats): one that is sent in between does not, which costs half a second. So more are asked for.
- * Its appender also works around two faults of failed joins. Public only because Ratis makes it by its name.
+ * A Ratis gRPC transport whose reads do not wait for the next regular heartbeat. For a read, Ratis triggers a heartbeat
+ * before it registers for the responses (ReadIndexHeartbeats). It can therefore miss that heartbeat, which costs half a
+ * second, so this transport triggers extra ones.
+ *
+ * <p>Its log appender also works around two Ratis bugs after failed joins. The class is public only because Ratis
+ * instantiates it by name.
  */
 public final class PromptGrpc implements RpcType {
     private static final int[] AGAIN_MS = {3, 30};
@@ -58,8 +61,9 @@ public final class PromptGrpc implements RpcType {
         }
 
         /**
-         * Called once per round of the appender. Ratis gives up on a joining peer that is silent only when nothing was written for a whole
-         * election timeout, and until then refuses every other change of members. So the leader is asked to check the peer's progress.
+         * Called once per round of the appender. Ratis gives up on a silent joining peer only after a whole election
+         * timeout without writes, and until then refuses every other membership change. So the leader is asked to check
+         * the peer's progress.
          */
         @Override
         public long getWaitTimeMs() {

@@ -30,10 +30,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gets requests to the leader, wherever it is, until one answers or the deadline passes. Ratis's own client is not used
- * for this: it knows only the peers it was built with, and it orders independent requests behind one another.
+ * Sends requests to the current Raft leader, and retries until it gets a response or the deadline passes. Ratis's own
+ * client is not used, because it knows only the peers that it was built with and serializes independent requests.
  *
- * <p>Each attempt is a new call for Ratis; that a transaction applies once is the state machine's doing.
+ * <p>Each attempt is a new call for Ratis. The state machine ensures that a transaction applies only once.
  */
 final class RaftCaller {
     private static final Logger LOG = LoggerFactory.getLogger(RaftCaller.class);
@@ -59,13 +59,16 @@ final class RaftCaller {
         return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, what, false).start();
     }
 
-    /** See {@link Registry#heard}: at once if it has just heard, else when a read is answered. */
+    /**
+     * Implements {@link Registry#heard}. Completes immediately after recent contact with the cluster, and otherwise
+     * when a read succeeds.
+     */
     CompletableFuture<?> heard(long deadlineMs) {
-        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, "listening for the cluster", true)
+        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, "waiting for contact with the cluster", true)
                 .start();
     }
 
-    /** Blocks for one attempt at the leader. */
+    /** Makes one blocking attempt on the leader. */
     RaftClientReply setConfiguration(SetConfigurationRequest.Arguments arguments) throws IOException {
         RaftPeerId leader = host.leader().orElseThrow(() -> new IOException("no leader is known"));
         SetConfigurationRequest request =
@@ -88,7 +91,7 @@ final class RaftCaller {
         }
     }
 
-    /** Drops the connection, once for all the calls that were under way on it. */
+    /** Drops the connection, once for all the calls that were in flight on it. */
     private void reset(RaftPeerId id, long attemptStartNs, Throwable why) {
         long now = System.nanoTime();
         boolean[] mine = new boolean[1];
@@ -97,7 +100,7 @@ final class RaftCaller {
             return mine[0] ? now : last;
         });
         if (mine[0]) {
-            // It takes 3 s to close a connection to a host that is silent: all other calls would wait.
+            // Closing a connection to a silent host takes 3 s, which would block all other calls.
             Daemons.named("registry-reset")
                     .newThread(() -> rpc.handleException(id, why, true))
                     .start();
@@ -115,7 +118,7 @@ final class RaftCaller {
         private RaftPeer suggestion;
         private Throwable last;
 
-        /** @param listens whether any word of the cluster will do for an answer */
+        /** @param listens whether any recent contact with the cluster counts as a response */
         private Call(RaftClientRequest.Type type, byte[] body, long deadlineMs, String what, boolean listens) {
             this.listens = listens;
             this.type = type;
@@ -130,7 +133,7 @@ final class RaftCaller {
             return answer;
         }
 
-        /** All steps of a call run on the one thread. */
+        /** Schedules a step. All steps of a call run on the same thread. */
         private void soon(Runnable step, long delayMs) {
             try {
                 var unused = thread.schedule(step, delayMs, TimeUnit.MILLISECONDS);
@@ -144,8 +147,7 @@ final class RaftCaller {
             long leftNs = deadlineNs - now;
             if (leftNs <= 0) {
                 answer.completeExceptionally(new RegistryException(
-                        what + ": outcome unknown, no majority of the registry's voters answered within " + deadlineMs
-                                + " ms; start the nodes that are down, or see 'stardust cluster recover' if they are lost",
+                        what + ": outcome unknown, because no majority of the cluster's voters responded within " + deadlineMs + " ms. Start the nodes that are down, or see 'stardust cluster recover' if they are" + " permanently lost",
                         last));
                 return;
             }
@@ -157,7 +159,7 @@ final class RaftCaller {
             RaftPeer suggested = suggestion;
             suggestion = null;
             RaftPeerId target = suggested != null ? suggested.getId() : known.orElse(null);
-            // A leader answers its own reads without a word to others while it has committed nothing new.
+            // A leader that has committed nothing new serves its own reads without contacting the others.
             if (target == null || (listens && target.equals(host.selfId()))) {
                 soon(this::attempt, RETRY_MS);
                 return;
@@ -169,14 +171,17 @@ final class RaftCaller {
             soon(() -> giveUpIfDeposed(sent, target, known), RETRY_MS);
         }
 
-        /** A leader that is frozen or cut off says nothing, and a lease cannot wait for a whole attempt after the election. */
+        /**
+         * Fails an attempt once another leader is elected. A frozen or partitioned leader never responds, and a lease
+         * renewal cannot wait for the timeout.
+         */
         private void giveUpIfDeposed(CompletableFuture<?> sent, RaftPeerId target, Optional<RaftPeerId> knownThen) {
             if (sent.isDone()) {
                 return;
             }
             Optional<RaftPeerId> leader = host.leader();
             if (leader.isPresent() && !leader.equals(knownThen) && !leader.get().equals(target)) {
-                sent.completeExceptionally(new IOException(target + " leads no more"));
+                sent.completeExceptionally(new IOException(target + " is no longer the leader"));
             } else {
                 soon(() -> giveUpIfDeposed(sent, target, knownThen), RETRY_MS);
             }
@@ -193,7 +198,7 @@ final class RaftCaller {
                     .build();
             try {
                 if (target.equals(host.selfId())) {
-                    // The copy keeps our timeout from cancelling what Ratis shares.
+                    // The copy keeps our timeout from cancelling a future that Ratis shares.
                     return host.server().submitClientRequestAsync(request).copy();
                 }
                 know(target, suggested);
@@ -215,14 +220,15 @@ final class RaftCaller {
                 return;
             }
             last = failure;
-            LOG.debug("{}: attempt at {} failed, trying again", what, target, failure);
+            LOG.debug("{}: request to {} failed, retrying", what, target, failure);
             long delayMs = RETRY_MS + ThreadLocalRandom.current().nextLong(RETRY_MS);
             if (failure instanceof NotLeaderException notLeader && notLeader.getSuggestedLeader() != null) {
                 suggestion = notLeader.getSuggestedLeader();
                 delayMs = RETRY_MS / 10;
             }
             if (!target.equals(host.selfId()) && error != null) {
-                // One error ends a whole stream of Ratis's client: without a new one every later call would fail.
+                // One error closes the whole stream of Ratis's client. Without a new stream, every later call would
+                // fail.
                 reset(target, startNs, failure);
             }
             soon(this::attempt, delayMs);

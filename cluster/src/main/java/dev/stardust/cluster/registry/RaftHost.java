@@ -26,20 +26,20 @@ import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The Raft server of this process: started, watched, and started again when it closed itself. */
+/** Runs this node's Ratis Raft server. It monitors the server, and restarts it if it shuts itself down. */
 final class RaftHost {
     private static final Logger LOG = LoggerFactory.getLogger(RaftHost.class);
     private static final long LONGEST_REST_NS = 60_000_000_000L;
-    /** How long closing waits for a server that closes. */
+    /** How long {@link #close} waits for the server to stop. */
     static final long LONGEST_CLOSE_MS = 10_000;
 
     private static final long CLOSE_POLL_NS = 5_000_000L;
 
-    /** What a server needs to start: a piece of its log and a snapshot. */
+    /** The free disk space that a server needs to start: a log segment and a snapshot. */
     private static final long ROOM_BYTES = 4 << 20;
 
     static {
-        // Ratis ends the whole process on a port in use and, by a default handler, on any thread's uncaught exception.
+        // By default, Ratis exits the JVM if a port is in use, or on an uncaught exception in any thread.
         Thread.UncaughtExceptionHandler ours = Thread.getDefaultUncaughtExceptionHandler();
         ExitUtils.disableSystemExit();
         ExitUtils.setTerminateOnUncaughtException(false);
@@ -60,7 +60,7 @@ final class RaftHost {
     private long restartNotBefore = System.nanoTime();
     private boolean mute;
 
-    /** The server that was told not to stand for election, if any. */
+    /** The server whose elections are paused, if any. */
     private volatile RaftServer aside;
 
     RaftHost(RaftSettings settings, LocalView view, Credentials credentials) throws IOException {
@@ -85,8 +85,8 @@ final class RaftHost {
             metaFiles.mend();
             fresh = RaftServer.newBuilder()
                     .setServerId(selfId())
-                    // A joiner starts with no peers at all: it neither votes nor stands until a leader sends it its
-                    // log.
+                    // A joining node starts without peers. It neither votes nor stands for election until a leader
+                    // sends it the log.
                     .setGroup(RaftGroup.valueOf(groupId, peers))
                     .setOption(RaftStorage.StartupOption.RECOVER)
                     .setProperties(properties)
@@ -103,18 +103,18 @@ final class RaftHost {
             }
             Throwable cause = JavaUtils.unwrapCompletionException(e);
             throw new IOException(
-                    "the registry peer " + settings.peerId() + " at " + settings.address() + " does not start: "
-                            + cause.getMessage(),
+                    "cannot start the cluster state server " + settings.peerId() + " at " + settings.address() + ": " + cause.getMessage(),
                     cause);
         }
     }
 
     /**
-     * Ratis 3.3 promotes a listener under the server's lock and there waits for the thread of its election timer, which takes the same lock
-     * whenever it wakes: a deadlock. A listener has no use for that thread, and the promotion starts a new one.
+     * Avoids a deadlock in Ratis 3.3. It promotes a listener under the server's lock, and there waits for the election
+     * timer thread, which takes the same lock when it wakes. A listener does not need that thread, and the promotion
+     * starts a new one.
      */
     private static void stopElectionTimerOfListener(RaftServer.Division division) {
-        // Listed first: a promotion in between then cannot make it the timer of a voter that is stopped.
+        // List the threads first, so that a concurrent promotion cannot get its new timer stopped.
         List<Thread> timers = electionTimers(division);
         if (division.getInfo().isListener()) {
             timers.forEach(Thread::interrupt);
@@ -132,7 +132,7 @@ final class RaftHost {
         return RaftPeer.newBuilder().setId(peer.id()).setAddress(peer.address()).build();
     }
 
-    /** It has had itself removed: a server that closes for that stays closed. */
+    /** Records that this peer has removed itself from the cluster, so that its server is not restarted. */
     void left() {
         left = true;
     }
@@ -157,27 +157,33 @@ final class RaftHost {
         return server;
     }
 
-    /** Starts the server again when it has closed itself or lost its log: after a very long pause, a disk error, or its removal. */
+    /**
+     * Restarts the server if it has shut itself down or lost its log. That happens after a very long pause, a disk
+     * error or its removal.
+     */
     void restartIfClosed(long nowNs) {
         try {
             if (!closed && !left && nowNs - restartNotBefore >= 0 && !alive()) {
                 LOG.warn(
-                        "the registry server of {} has closed itself or cannot write its log; starting it again",
+                        "the cluster state server of {} has stopped or cannot write its log; restarting it",
                         settings.peerId());
                 restartNotBefore = nowNs + restNs;
                 restNs = Math.min(2 * restNs, LONGEST_REST_NS);
                 restart();
             } else if (!closed && nowNs - restartNotBefore >= 0 && wasPromoted()) {
-                LOG.info("{} votes from now on", settings.peerId());
+                LOG.info("{} is now a voter", settings.peerId());
                 restartNotBefore = nowNs + restNs;
                 restart();
             }
         } catch (IOException | RuntimeException e) {
-            LOG.error("the registry server of {} does not start; trying again", settings.peerId(), e);
+            LOG.error("cannot start the cluster state server of {}; retrying", settings.peerId(), e);
         }
     }
 
-    /** A server that joined as a listener gives no vote until it restarts: it stays STARTING, as one that joins to vote is for a moment. */
+    /**
+     * A server that joined as a listener stays STARTING, and does not vote until it is restarted. Checked twice,
+     * because a joining voter is briefly STARTING too.
+     */
     private boolean wasPromoted() {
         boolean before = mute;
         mute = isMute();
@@ -193,8 +199,9 @@ final class RaftHost {
     }
 
     /**
-     * Every second. A Ratis server that has become a listener while it ran takes itself for a follower: when a leader falls silent
-     * it stands, finds that it has no vote, and closes, just when its host needs the next leader for its lease.
+     * Pauses elections on a listener. Call every second. A Ratis server that was demoted while running still acts as a
+     * follower: when the leader is silent it stands for election, finds that it has no vote and shuts down. Its host
+     * then cannot renew its lease with the next leader.
      */
     void standOnlyAsVoter() {
         RaftServer now = server;
@@ -215,7 +222,7 @@ final class RaftHost {
                 aside = listens ? now : null;
             }
         } catch (IOException | RuntimeException e) {
-            LOG.debug("{} is told later whether it may stand", settings.peerId(), e);
+            LOG.debug("cannot pause or resume elections on {}, will retry", settings.peerId(), e);
         }
     }
 
@@ -242,8 +249,8 @@ final class RaftHost {
     }
 
     /**
-     * Whether it cannot write its log any more and a new start helps. A lone peer on a full disk still answers reads, and would
-     * not start; one of several is in the others' way.
+     * Whether the log is no longer writable and a restart would help. A single peer on a full disk still serves reads,
+     * and could not start again. One of several peers would obstruct the others.
      */
     private boolean isBetterStartedAgain(RaftServer.Division division) {
         return division.getStateMachine() instanceof RegistryStateMachine machine
@@ -256,7 +263,7 @@ final class RaftHost {
         try {
             return Optional.of(server.getDivision(groupId));
         } catch (IOException e) {
-            LOG.debug("no division", e);
+            LOG.debug("the Raft group is not available", e);
             return Optional.empty();
         }
     }
@@ -265,10 +272,13 @@ final class RaftHost {
         return division().map(d -> d.getInfo().getLeaderId());
     }
 
-    /** Whether it has heard its leader, or as that a majority, since a heartbeat was due: one is in each half of an election's time. */
+    /**
+     * Whether this peer has recently heard from its leader or, as the leader, from a majority. A heartbeat is due every
+     * half election timeout.
+     */
     boolean hasJustHeard() {
         long overdueMs = settings.electionTimeoutMs() * 3 / 4;
-        // One that is still STARTING keeps no such times.
+        // A server that is still STARTING does not track these times.
         RaftServer.Division running = division()
                 .filter(d -> d.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING
                         && d.getInfo().getLeaderId() != null)
@@ -278,7 +288,7 @@ final class RaftHost {
         }
         var role = running.getInfo().getRoleInfoProto();
         if (role.hasFollowerInfo()) {
-            // One that steps down counts from that moment, and for an instant still takes itself for the leader.
+            // A leader that steps down resets this time, and briefly still names itself as the leader.
             return !selfId().equals(running.getInfo().getLeaderId())
                     && running.getInfo().getLeaderId() != null
                     && role.getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs() < overdueMs;
@@ -299,7 +309,7 @@ final class RaftHost {
         return division().map(RaftServer.Division::getRaftConf);
     }
 
-    /** Asked of Ratis each time, never remembered: a stale answer here would be a leader that does not know its end. */
+    /** Never cached, because a stale value would let a deposed leader keep acting. */
     OptionalLong leaderTerm() {
         RaftServer.Division division = division().orElse(null);
         if (division == null) {
@@ -307,13 +317,13 @@ final class RaftHost {
         }
         long before = division.getInfo().getCurrentTerm();
         boolean ready = division.getInfo().isLeaderReady();
-        // Terms only grow: the same term on both sides means that the leadership in between was in that term.
+        // Terms only grow, so an unchanged term means that the leadership was in that term.
         return ready && division.getInfo().getCurrentTerm() == before ? OptionalLong.of(before) : OptionalLong.empty();
     }
 
     /**
-     * Closes the server and waits until it writes no more: when it is closing itself already, a second close of it
-     * returns at once.
+     * Closes the server and waits until it has stopped writing. Ratis's close returns immediately if the server is
+     * already closing.
      */
     void close() throws IOException {
         RaftServer last;
@@ -333,13 +343,13 @@ final class RaftHost {
         long beganNs = System.nanoTime();
         while (state.get() != LifeCycle.State.CLOSED) {
             if (System.nanoTime() - beganNs > TimeUnit.MILLISECONDS.toNanos(LONGEST_CLOSE_MS)) {
-                throw new IOException("the registry server of " + settings.peerId() + " is still " + state.get());
+                throw new IOException("the cluster state server of " + settings.peerId() + " did not stop in time: it is still " + state.get());
             }
             LockSupport.parkNanos(CLOSE_POLL_NS);
         }
     }
 
-    /** Every second: keeps what a full disk would take. */
+    /** Backs up the metadata files that a full disk could destroy. Call every second. */
     void keepMetaFiles() {
         if (!closed) {
             metaFiles.keep();

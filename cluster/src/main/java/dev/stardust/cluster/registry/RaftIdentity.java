@@ -12,9 +12,9 @@ import java.util.UUID;
 import java.util.zip.CRC32C;
 
 /**
- * Who a registry folder belongs to. Ratis formats a missing folder without a word, and a voter that forgot what it
- * acknowledged and whom it voted for can elect a leader that lacks acknowledged writes; so a folder that should hold
- * something and does not is refused here, before Ratis sees it.
+ * Records and checks which peer and cluster a Raft storage directory belongs to. Ratis silently formats a missing
+ * directory, and a voter that has lost its log and vote can elect a leader that lacks acknowledged writes. This class
+ * therefore rejects a wiped directory before Ratis opens it.
  */
 final class RaftIdentity {
     static final String FILE_NAME = "identity";
@@ -34,7 +34,10 @@ final class RaftIdentity {
         this.peerId = peerId;
     }
 
-    /** Checks the folder against the settings, marking a new one; throws {@link IOException} that says what to do. */
+    /**
+     * Checks the directory against the settings, or marks a new one. The message of an {@link IOException} tells the
+     * user what to do.
+     */
     static RaftIdentity claim(RaftSettings settings) throws IOException {
         Path dir = settings.storageDir();
         Path file = dir.resolve(FILE_NAME);
@@ -44,33 +47,34 @@ final class RaftIdentity {
             boolean started = identity.check(Files.readAllBytes(file));
             if ((started || settings.expectExisting()) && !log) {
                 throw new IOException(
-                        "registry folder " + dir + " has lost the log of peer " + settings.peerId() + ". " + replace());
+                        "cluster state directory " + dir + " has lost the log of peer " + settings.peerId() + ". " + replace());
             }
             return identity;
         }
         if (settings.expectExisting()) {
-            throw new IOException("registry folder " + dir + " of peer " + settings.peerId()
-                    + " is missing or was wiped, but this peer has voted before. " + replace());
+            throw new IOException("cluster state directory " + dir + " of peer " + settings.peerId() + " is missing or was wiped, but this peer has voted before. " + replace());
         }
         if (log) {
-            throw new IOException("registry folder " + dir + " holds a log but no " + FILE_NAME
-                    + " file: it was copied or damaged. " + replace());
+            throw new IOException("cluster state directory " + dir + " holds a log but no " + FILE_NAME + " file: it was copied or damaged. " + replace());
         }
         Files.createDirectories(dir);
         identity.write(false);
         return identity;
     }
 
-    /** To be called once Ratis has made its folder: from now on a missing log is a loss. */
+    /** Records that Ratis has created its log. From now on, a missing log means data loss. */
     void started() throws IOException {
         write(true);
     }
 
     private static String replace() {
-        return "It must not vote again: start the node with a new data folder and let that join";
+        return "This peer must not vote again: start the node with a new data directory, and join it to" + " the cluster";
     }
 
-    /** Whether the file says that the log was made; throws when it belongs to another peer or is damaged. */
+    /**
+     * Returns whether the file records that the log was created. Throws if the file is damaged or belongs to another
+     * peer.
+     */
     private boolean check(byte[] bytes) throws IOException {
         Path file = dir.resolve(FILE_NAME);
         if (bytes.length < MIN_BYTES || bytes.length > MAX_BYTES) {
@@ -79,11 +83,11 @@ final class RaftIdentity {
         DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes));
         try {
             if (in.readLong() != MAGIC) {
-                throw new IOException("not a registry identity");
+                throw new IOException("not a cluster state identity file");
             }
             int version = in.readInt();
             if (version != VERSION) {
-                throw new IOException("version " + version + "; this node knows version " + VERSION + ": upgrade it");
+                throw new IOException("the file has version " + version + ", but this node supports version " + VERSION + ": upgrade this node");
             }
             if (ByteBuffer.wrap(bytes).getInt(bytes.length - Integer.BYTES)
                     != crc(bytes, bytes.length - Integer.BYTES)) {

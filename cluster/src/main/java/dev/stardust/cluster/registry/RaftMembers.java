@@ -17,7 +17,10 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Who votes and who listens: changed one peer at a time, by compare-and-set, until it is so. */
+/**
+ * Changes the Raft membership of voters and non-voting listeners. It changes one peer at a time by compare-and-set, and
+ * retries until the change is in effect.
+ */
 final class RaftMembers {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMembers.class);
     private static final long RETRY_MS = 200;
@@ -43,7 +46,7 @@ final class RaftMembers {
             return new Membership(minus(voters, peerId), minus(listeners, peerId));
         }
 
-        /** The same with the first of those listeners as a voter, if one is wanted. */
+        /** Returns the membership with the first of the {@code fit} listeners promoted, if there are too few voters. */
         Membership promoting(Collection<String> fit, int maxVoters) {
             return listeners.stream()
                     .filter(peer -> voters.size() < maxVoters
@@ -53,7 +56,10 @@ final class RaftMembers {
                     .orElse(this);
         }
 
-        /** The same with that voter as a listener, if one of those can vote in its place. */
+        /**
+         * Returns the membership with this voter demoted to a listener, if one of the {@code fit} listeners can replace
+         * it.
+         */
         Membership replacing(String peerId, Collection<String> fit) {
             Membership next = without(peerId).promoting(fit, voters.size());
             return next.voters.size() < voters.size() || !votes(peerId)
@@ -72,7 +78,7 @@ final class RaftMembers {
             return named(voters, peerId);
         }
 
-        /** Whether it votes or listens. */
+        /** Whether the peer is a voter or a listener. */
         boolean has(String peerId) {
             return votes(peerId) || named(listeners, peerId);
         }
@@ -106,7 +112,7 @@ final class RaftMembers {
         this.caller = caller;
     }
 
-    /** Runs on a thread of its own: Ratis's calls for this block, and it is rare. */
+    /** Runs on a new thread, because Ratis's membership calls block and changes are rare. */
     CompletableFuture<Membership> change(UnaryOperator<Membership> wanted, long deadlineMs, String what) {
         Executor once = work -> {
             Thread thread = new Thread(work, "registry-members");
@@ -121,7 +127,7 @@ final class RaftMembers {
         Exception last = null;
         while (System.nanoTime() - deadlineNs < 0) {
             try {
-                RaftConfiguration conf = host.configuration().orElseThrow(() -> new IOException("not started"));
+                RaftConfiguration conf = host.configuration().orElseThrow(() -> new IOException("the Raft server has not started"));
                 Membership now = Membership.of(conf);
                 Membership next = wanted.apply(now);
                 if (next.equals(now) && conf.getPreviousPeers().isEmpty()) {
@@ -139,15 +145,15 @@ final class RaftMembers {
                 }
                 if (!next.has(host.selfId().toString())) {
                     host.left();
-                    return next; // It hears no more of the others.
+                    return next; // A removed peer gets no more updates.
                 }
             } catch (IOException e) {
                 last = e;
-                LOG.debug("{}: trying again", what, e);
+                LOG.debug("{}: retrying", what, e);
             }
             sleep(what);
         }
-        throw new RegistryException(what + ": not done within " + deadlineMs + " ms", last);
+        throw new RegistryException(what + ": timed out after " + deadlineMs + " ms", last);
     }
 
     private static void sleep(String what) {

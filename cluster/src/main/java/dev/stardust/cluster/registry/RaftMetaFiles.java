@@ -11,14 +11,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ratis's files of a peer's term and vote, and of the members. On a full disk Ratis puts an empty file in the place of either, and
- * never starts again. A second name, which takes no space, keeps what each had before.
+ * Protects the Ratis files that hold a peer's term, vote and membership. On a full disk Ratis replaces them with empty
+ * files, and can then never start again. A hard link, which needs no space, preserves each file's previous content.
  */
 final class RaftMetaFiles {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMetaFiles.class);
     private static final String TERM = "term";
 
-    /** What is kept may be a second old, and a peer must not vote twice in a term: so it leaves out far more than can have passed. */
+    /**
+     * The backup may be a second old, and a peer must not vote twice in a term. So a restore skips far more terms than
+     * can have passed.
+     */
     private static final long TERMS_SKIPPED = 1_000;
 
     private final Path vote;
@@ -31,25 +34,25 @@ final class RaftMetaFiles {
         members = folder.resolve("raft-meta.conf");
     }
 
-    /** To be called every second. */
+    /** Updates the backups. Call every second. */
     void keep() {
         for (Path file : List.of(vote, members)) {
             Path next = Path.of(file + ".next");
             try {
                 if (Files.exists(file) && !(Files.exists(kept(file)) && Files.isSameFile(file, kept(file)))) {
                     Files.deleteIfExists(next);
-                    // Looked at by its new name: Ratis may put another in its place at any time.
+                    // Check the size through the new link, because Ratis may replace the original at any time.
                     if (Files.size(Files.createLink(next, file)) > 0) {
                         DurableFiles.publish(next, kept(file));
                     }
                 }
             } catch (IOException | UnsupportedOperationException e) {
-                LOG.debug("{} is not kept", file, e);
+                LOG.debug("cannot back up {}", file, e);
             }
         }
     }
 
-    /** Before a server starts. Later members than the kept ones are in its log. */
+    /** Restores emptied files before the server starts. Membership changes after the backup are in the log. */
     void mend() throws IOException {
         if (isEmptied(members)) {
             DurableFiles.replace(members, Files.readAllBytes(kept(members)));
@@ -59,7 +62,7 @@ final class RaftMetaFiles {
             before.load(new StringReader(Files.readString(kept(vote))));
             long term = Long.parseLong(before.getProperty(TERM)) + TERMS_SKIPPED;
             DurableFiles.replace(vote, (TERM + "=" + term + "\nvotedFor=\n").getBytes(StandardCharsets.UTF_8));
-            LOG.warn("{} was emptied, as by a full disk: this peer goes on in term {}", vote, term);
+            LOG.warn("{} was empty, probably because the disk was full: this peer continues in term {}", vote, term);
         }
     }
 

@@ -10,9 +10,12 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 
-/** Ratis's properties, where its defaults do not suit a small always-right registry on busy machines. */
+/**
+ * Builds the Ratis configuration. It overrides the defaults that do not suit a small, strongly consistent store on busy
+ * hosts.
+ */
 final class RaftProperty {
-    /** One attempt of a request; the registry itself retries up to its deadline. */
+    /** The timeout of one attempt. {@link RaftCaller} retries until its deadline. */
     static final long ATTEMPT_MS = 5_000;
 
     private static final long SNAPSHOT_CHUNK_MS = 15_000;
@@ -35,7 +38,7 @@ final class RaftProperty {
     private static void reads(RaftProperties p) {
         RaftConfigKeys.Rpc.setType(p, new PromptGrpc());
         RaftServerConfigKeys.Read.setOption(p, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
-        // A leader lease trusts clocks; a paused machine's clock is not to be trusted.
+        // A leader lease relies on clocks, and the clock of a paused host is unreliable.
         RaftServerConfigKeys.Read.setLeaderLeaseEnabled(p, false);
         RaftServerConfigKeys.Read.setTimeout(p, ms(ATTEMPT_MS));
     }
@@ -46,10 +49,10 @@ final class RaftProperty {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(p, ms(timeoutMs));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(p, ms(2 * timeoutMs));
         RaftServerConfigKeys.LeaderElection.setPreVote(p, true);
-        // By default the leader soon tries a dead peer only every 5 s. One that returns should hear from it before it
-        // stands for election.
+        // By default the leader soon retries a dead peer only every 5 s. A returning peer should hear from the leader
+        // before it starts an election.
         RaftServerConfigKeys.Log.Appender.setRetryPolicy(p, "1ms,10, " + timeoutMs / 4 + "ms,1000000000");
-        // By default a pause of a minute closes the server for good while the process stays up.
+        // By default, a one-minute pause shuts the server down permanently while the process keeps running.
         RaftServerConfigKeys.setCloseThreshold(p, TimeDuration.valueOf(1, TimeUnit.DAYS));
     }
 
@@ -62,7 +65,7 @@ final class RaftProperty {
         RaftServerConfigKeys.Log.setSegmentCacheNumMax(p, 2);
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(p, true);
         RaftServerConfigKeys.Log.setPurgeGap(p, 1);
-        // A peer that was away for a moment is served from the log, not with a whole snapshot.
+        // A peer that was briefly away catches up from the log instead of a whole snapshot.
         RaftServerConfigKeys.Log.setPurgePreservationLogNum(p, snapshotThreshold / 4);
     }
 
@@ -70,7 +73,8 @@ final class RaftProperty {
         RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(p, true);
         RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(p, threshold);
         RaftServerConfigKeys.Snapshot.setRetentionFileNum(p, 2);
-        // Snapshots are written beside the log's progress; a stop does not wait for one, a start replays instead.
+        // Snapshots are written in the background. A shutdown does not wait for one; the next start replays the log
+        // instead.
         RaftServerConfigKeys.Snapshot.setTriggerWhenStopEnabled(p, false);
         RaftServerConfigKeys.Snapshot.setTriggerWhenRemoveEnabled(p, false);
         // A snapshot is sent in chunks of 16 MB. The default, eight at once and 3 s for each, overtaxes a node's heap

@@ -24,10 +24,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The {@link Registry} on an embedded Raft peer. One voter, three or five, and listeners beyond them, are the same code.
+ * Implements the cluster state store ({@link Registry}) on an embedded Raft peer. The same code serves one, three or
+ * five voters, and any further nodes as non-voting listeners.
  *
- * <p>A read asks the leader how far its log is applied (after it has made sure that it still leads), waits until this
- * node has applied as much, and answers from this node's own immutable state: linearizable, and of any size.
+ * <p>A read asks the leader, which first confirms its leadership, for its applied log index. It waits until this node
+ * has applied that index, and then uses the local immutable state. Reads are therefore linearizable and not limited in
+ * size.
  */
 public final class RaftRegistry implements Registry, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftRegistry.class);
@@ -35,7 +37,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private static final long MEMBERS_DEADLINE_MS = 60_000;
     private static final long ADDED_POLL_MS = 20;
 
-    /** What a peer does in the registry. */
+    /** A peer's role in Raft. */
     public enum Role {
         VOTER,
         LISTENER
@@ -74,7 +76,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 CHECK_MS,
                 CHECK_MS,
                 TimeUnit.MILLISECONDS);
-        // Not on the guard's thread, which waits for the same disk.
+        // Not on the guard thread, which blocks on the same disk.
         var unusedToo = thread.scheduleWithFixedDelay(
                 new LogStallWatch(host, settings.electionTimeoutMs())::tick,
                 LogStallWatch.TICK_MS,
@@ -83,14 +85,14 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     }
 
     /**
-     * Starts this node's peer. Throws {@link IOException} that says what to do when the folder belongs to another peer,
-     * was wiped although the peer took part before, or cannot be read, or when the port is in use.
+     * Starts this node's peer. Throws an {@link IOException} with advice if the port is in use, or if the directory is
+     * unreadable, belongs to another peer, or was wiped after the peer had joined.
      */
     public static RaftRegistry start(RaftSettings settings) throws IOException {
         return start(settings, null);
     }
 
-    /** The same, which speaks TLS and only to peers of its authority; in plain text for null. */
+    /** Starts the peer with TLS, accepting only peers of the same CA. Null credentials select plain text. */
     public static RaftRegistry start(RaftSettings settings, Credentials credentials) throws IOException {
         return new RaftRegistry(settings, credentials);
     }
@@ -125,7 +127,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     @Override
     public CompletionStage<RegistryState> current() {
-        return caller.read(settings.deadlineMs(), "reading the registry")
+        return caller.read(settings.deadlineMs(), "reading the cluster state")
                 .thenCompose(answer -> view.at(ByteBuffer.wrap(answer).getLong())
                         .copy()
                         .orTimeout(settings.deadlineMs(), TimeUnit.MILLISECONDS))
@@ -140,8 +142,8 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                             }
                             throw new RegistryException(
                                     cause instanceof TimeoutException
-                                            ? "reading the registry: this node does not catch up with the leader"
-                                            : "reading the registry failed: " + cause,
+                                            ? "cannot read the cluster state: this node has not caught up with the leader"
+                                            : "cannot read the cluster state: " + cause,
                                     cause);
                         },
                         thread);
@@ -173,20 +175,23 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     }
 
     /**
-     * Adds a peer that was started with {@link RaftSettings#joining}, as a voter while there are fewer than
-     * {@link RaftSettings#maxVoters}, else as a listener. May be called on any member and again at any time; the stage
-     * completes once the change is in force. It fails with {@link RegistryException} when that does not happen within a
-     * minute, for example because the peer cannot be reached.
+     * Adds a peer that was started with {@link RaftSettings#joining}. It becomes a voter if there are fewer than {@link
+     * RaftSettings#maxVoters}, and otherwise a listener. May be called on any member, and repeated. The stage completes
+     * once the change is in effect, and fails with {@link RegistryException} after a minute, for example if the peer is
+     * unreachable.
      */
     public CompletionStage<Role> addPeer(String peerId, String address) {
         return addPeer(peerId, address, () -> false);
     }
 
-    /** The same, but once {@code cancelled} is true the peer is left out, or removed again, and the stage fails. */
+    /**
+     * Like {@link #addPeer(String, String)}, but once {@code cancelled} is true the peer is not added, or is removed
+     * again, and the stage fails.
+     */
     public CompletionStage<Role> addPeer(String peerId, String address, BooleanSupplier cancelled) {
         RaftPeer peer = RaftHost.toRaft(new RaftSettings.Peer(peerId, address));
-        // Ratis finds that a new peer has caught up only by sending it an entry. After a failed attempt the peer may
-        // have them all.
+        // Ratis notices that a new peer has caught up only when it sends an entry. After a failed attempt the peer may
+        // already have all entries.
         Future<?> entries = thread.scheduleWithFixedDelay(
                 () -> commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of())),
                 CHECK_MS,
@@ -206,17 +211,17 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     }
 
     /**
-     * Waits until this peer itself knows that it was added. Before, though the others count it, it takes no part in
-     * elections: a leader that ended just then might find no successor.
+     * Waits until this peer knows that it was added. Until then the others count it, but it does not vote, so a leader
+     * failure could leave the cluster without a leader.
      *
-     * @throws RegistryException when it does not come to know within the time
+     * @throws RegistryException on timeout
      */
     public void awaitAdded(long timeoutMs) throws InterruptedException {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
         while (!isAdded()) {
             if (System.nanoTime() - deadlineNs >= 0) {
                 throw new RegistryException(
-                        "peer " + settings.peerId() + " did not hear within " + timeoutMs + " ms that it was added");
+                        "peer " + settings.peerId() + " received no confirmation within " + timeoutMs + " ms that it was added to the cluster");
             }
             Thread.sleep(ADDED_POLL_MS);
         }
@@ -229,12 +234,12 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 .isPresent();
     }
 
-    /** Removes a peer for good: a lost voter before its replacement joins under a new id. */
+    /** Removes a peer permanently, for example a lost voter before its replacement joins under a new id. */
     public CompletionStage<Void> removePeer(String peerId) {
         return removePeer(peerId, Set.of());
     }
 
-    /** The same; one of these listeners votes in its place. */
+    /** Removes a peer, and promotes one of the listeners in {@code heirs} if a voter is needed. */
     public CompletionStage<Void> removePeer(String peerId, Collection<String> heirs) {
         return members.change(
                         now -> now.without(peerId).promoting(heirs, settings.maxVoters()),
@@ -243,15 +248,18 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 .thenApply(now -> null);
     }
 
-    /** Gives a voter's vote to one of these listeners, and tells whether there was one. It listens when it is back. */
+    /**
+     * Swaps a voter with one of the listeners in {@code heirs}, and returns whether that was possible. The old voter
+     * becomes a listener.
+     */
     public CompletionStage<Boolean> replaceVoter(String peerId, Collection<String> heirs) {
         return members.change(now -> now.replacing(peerId, heirs), MEMBERS_DEADLINE_MS, "replacing voter " + peerId)
                 .thenApply(now -> !now.votes(peerId));
     }
 
     /**
-     * Whether a majority of the voters can be reached, as it can during an election and on busy machines. Blocks for as long as a read
-     * takes, and for two seconds if there is none.
+     * Whether a majority of the voters is reachable, even during an election or on busy hosts. Blocks for the duration
+     * of a read, or for two seconds if there is no majority.
      */
     public boolean reachesMajority() {
         return majority.isReached();
@@ -274,18 +282,20 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                 .toList();
     }
 
-    /** Stops the peer and waits until it writes no more; what is under way fails with {@link RegistryException}. */
+    /**
+     * Stops the peer and waits until it has stopped writing. Requests in flight fail with {@link RegistryException}.
+     */
     @Override
     public void close() {
         guard.shutdown();
         try {
             host.close();
-            // A restart under way on this thread ends by closing what it started.
+            // A restart in progress on the guard thread closes the server that it started.
             if (!guard.awaitTermination(RaftHost.LONGEST_CLOSE_MS, TimeUnit.MILLISECONDS)) {
-                LOG.warn("the registry of {} is still starting its server again", settings.peerId());
+                LOG.warn("the cluster state server of {} is still restarting", settings.peerId());
             }
         } catch (IOException e) {
-            LOG.warn("closing the registry", e);
+            LOG.warn("cannot close the cluster state server", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -297,13 +307,13 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         try {
             caller.close();
         } catch (IOException e) {
-            LOG.warn("closing the registry's client", e);
+            LOG.warn("cannot close the cluster state client", e);
         }
         thread.shutdown();
         view.close();
     }
 
-    /** The host, for tests that break it. */
+    /** Returns the server wrapper, for fault-injection tests. */
     RaftHost host() {
         return host;
     }

@@ -6,18 +6,18 @@ import java.util.Objects;
 import java.util.UUID;
 
 /**
- * How a node takes part in the registry.
+ * The settings of a node's Raft peer, which replicates the cluster state.
  *
- * @param peerId this peer, unique for ever in the cluster: a replacement for a lost folder takes a new one
- * @param address {@code host:port} that other peers reach this one at and that it listens on
+ * @param peerId this peer's id, never reused in the cluster; a replacement for a lost directory needs a new id
+ * @param address the {@code host:port} that this peer listens on and other peers connect to
  * @param groupId the cluster's UUID
- * @param storageDir folder for log, snapshots and identity, owned by the registry alone
- * @param initialPeers this peer alone for the first node of a new cluster, empty for a node that is added to a cluster
- * @param expectExisting this peer has taken part before: a missing or wiped folder is refused
- * @param maxVoters how many peers vote; those added later only listen
- * @param deadlineMs how long a commit or read is retried before its outcome is given up as unknown
- * @param electionTimeoutMs shortest election timeout; the longest is twice that
- * @param snapshotThreshold log entries between snapshots
+ * @param storageDir a dedicated directory for the log, snapshots and identity
+ * @param initialPeers only this peer for the first node of a new cluster; empty for a node that joins
+ * @param expectExisting whether this peer has been a member before, so that a missing or wiped directory is refused
+ * @param maxVoters the number of voters; further peers become listeners
+ * @param deadlineMs how long a commit or read is retried before it fails with an unknown outcome
+ * @param electionTimeoutMs the shortest election timeout; the longest is twice that
+ * @param snapshotThreshold the number of log entries between snapshots
  */
 public record RaftSettings(
         String peerId,
@@ -30,7 +30,7 @@ public record RaftSettings(
         long deadlineMs,
         long electionTimeoutMs,
         long snapshotThreshold) {
-    /** Longer where nodes themselves run in an emulated machine. */
+    /** Can be raised for nodes that run in an emulated machine. */
     private static final long ELECTION_MS = Long.getLong("stardust.election.ms", 1_000);
 
     /** A peer and the {@code host:port} of its Raft server. */
@@ -46,13 +46,13 @@ public record RaftSettings(
         requireAddress(address);
         initialPeers = List.copyOf(initialPeers);
         if (peerId.isEmpty()) {
-            throw new IllegalArgumentException("a registry peer needs an id");
+            throw new IllegalArgumentException("a Raft peer needs an id");
         }
         if (maxVoters < 1 || maxVoters % 2 == 0) {
             throw new IllegalArgumentException("voters must be 1, 3 or 5, not " + maxVoters);
         }
         if (deadlineMs <= 0 || electionTimeoutMs <= 0 || snapshotThreshold <= 0) {
-            throw new IllegalArgumentException("timeouts and thresholds of the registry must be positive");
+            throw new IllegalArgumentException("the Raft timeouts and snapshot threshold must be positive");
         }
     }
 
@@ -72,7 +72,7 @@ public record RaftSettings(
                 peerId, address, groupId, storageDir, initialPeers, false, 3, 20_000, ELECTION_MS, 20_000);
     }
 
-    /** The same for a peer that has taken part before. */
+    /** Returns these settings for a peer that has been a member before. */
     public RaftSettings existing() {
         return new RaftSettings(
                 peerId,
@@ -139,7 +139,7 @@ public record RaftSettings(
 
     private static void requireAddress(String address) {
         if (!address.matches(".+:\\d{1,5}")) {
-            throw new IllegalArgumentException("not host:port: " + address);
+            throw new IllegalArgumentException("the address must have the form host:port, but is " + address);
         }
     }
 }

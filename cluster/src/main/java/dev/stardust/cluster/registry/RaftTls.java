@@ -22,11 +22,14 @@ import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslContextBuilder;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslProvider;
 import org.apache.ratis.thirdparty.io.netty.util.AsciiString;
 
-/** TLS between the registry's peers. Ratis knows all or nothing: on the way there its port takes both by a negotiator of ours. */
+/**
+ * Configures TLS between Raft peers. Ratis supports either TLS or plain text, so while a cluster switches to TLS, a
+ * custom negotiator accepts both on one port.
+ */
 final class RaftTls {
     private RaftTls() {}
 
-    /** Has server and clients that are made with these parameters speak as the stage of the credentials says. */
+    /** Configures the server and the clients for the {@link TlsStage} of the credentials. */
     static void configure(Parameters parameters, Credentials credentials) throws SSLException {
         TlsStage stage = Credentials.stageOf(credentials);
         if (stage.dialsTls()) {
@@ -65,12 +68,12 @@ final class RaftTls {
         }
     }
 
-    /** Gives its place to the handler that the first byte calls for. */
+    /** Replaces itself with the TLS or the plain text handler, depending on the first byte. */
     private static final class FirstByte extends ByteToMessageDecoder {
         private final Either either;
         private final GrpcHttp2ConnectionHandler grpc;
 
-        /** What sets a handler going; gRPC fires it before anything is read. */
+        /** The event that starts a handler. gRPC fires it before anything is read. */
         private Object start;
 
         FirstByte(Either either, GrpcHttp2ConnectionHandler grpc) {

@@ -24,7 +24,7 @@ final class RecipientCheck implements InvocationHandler {
         this.server = server;
     }
 
-    /** Returns the server as the network is to see it. */
+    /** Returns a wrapper of the server that checks incoming requests. */
     static RaftServer around(RaftServer server) {
         return (RaftServer) Proxy.newProxyInstance(
                 RaftServer.class.getClassLoader(), new Class<?>[] {RaftServer.class}, new RecipientCheck(server));

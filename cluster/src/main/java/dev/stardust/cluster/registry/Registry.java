@@ -9,55 +9,58 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * The cluster's only truth: a small replicated key-value store with revisions, compare-and-set transactions, leases and
- * watches (the etcd model).
+ * The cluster state store: a small, replicated key-value store with revisions, compare-and-set transactions, leases and
+ * watches, like etcd. It is the cluster's single source of truth, and is unrelated to image registries.
  *
- * <p>No call blocks. A stage fails with {@link RegistryException} when the outcome is unknown or there is no majority;
- * the same transaction (same request id) may then be sent again.
+ * <p>No call blocks. A stage fails with {@link RegistryException} if the outcome is unknown or there is no majority.
+ * The same transaction, with the same request id, may then be sent again.
  */
 public interface Registry {
-    /** Applies a transaction once and tells whether its conditions held. */
+    /** Applies a transaction at most once, and reports whether its conditions held. */
     CompletionStage<TxnResult> commit(Txn txn);
 
     /**
-     * What there is: all that was committed before the call, unless the leader that answers was deposed seconds ago and has not heard of it. So
-     * what is decided by it is written on condition. This node's watches have been told of it when
-     * the stage completes.
+     * Returns a state that includes everything committed before the call, unless the responding leader was deposed
+     * seconds ago without noticing. Writes that depend on it must therefore be conditional. This node's watches have
+     * been notified when the stage completes.
      */
     CompletionStage<RegistryState> current();
 
-    /** Completes once this node is known to hear the cluster, and not only to be heard. It need not have caught up. */
+    /**
+     * Completes once this node is known to receive messages from the cluster, not only to send them. It need not have
+     * caught up.
+     */
     default CompletionStage<?> heard() {
         return CompletableFuture.completedStage(null);
     }
 
-    /** What this node has applied so far; may be behind, never decide by it. */
+    /** Returns the state that this node has applied so far. It may be stale, so do not base decisions on it. */
     RegistryState now();
 
     /**
-     * Reads, decides, writes if what it was decided by is still so, else begins again.
+     * Reads the state, decides on a change and commits it conditionally. Retries after a conflict.
      *
-     * @param decide fails with the reason when it is not to be; called again after each change that got in the way
+     * @param decide throws to refuse the change; called again after each conflict
      * @return the answer of the change that was applied
      */
     default <T> CompletionStage<T> change(String what, Function<RegistryState, Change<T>> decide) {
         return Change.attempt(this, what, decide, Change.ATTEMPTS);
     }
 
-    /** The term in which this node leads, empty when it does not. */
+    /** Returns the term in which this node is the leader; empty if it is not. */
     OptionalLong leaderTerm();
 
     /** The peer id of the leader as far as this node knows. */
     Optional<String> leader();
 
     /**
-     * Calls {@code listener} with what each transaction changed, with every lease that ends and with every resync, as
-     * applied on this node from now on, until the watch is closed. One thread calls all listeners of a node in the order
-     * of revisions: a listener must not block, and what it throws is logged and ignored.
+     * Calls {@code listener} for each transaction, ended lease and resync that this node applies, until the watch is
+     * closed. One thread calls all of a node's listeners in revision order, so a listener must not block. Its
+     * exceptions are logged and ignored.
      */
     Watch watch(Consumer<List<WatchEvent>> listener);
 
-    /** The same, one event after the other, of keys under {@code prefix} alone. */
+    /** Like {@link #watch(Consumer)}, but delivers single events, and only for keys under {@code prefix}. */
     default Watch watch(String prefix, Consumer<WatchEvent> listener) {
         return watch(events ->
                 events.stream().filter(event -> event.concerns(prefix)).forEach(listener));
@@ -70,9 +73,9 @@ public interface Registry {
     }
 
     /**
-     * A living lease.
+     * A live lease.
      *
-     * @param renewRevision revision of the last renewal
+     * @param renewRevision the revision of the last renewal
      */
     record LeaseView(String lease, long ttlMs, long renewRevision) {}
 }

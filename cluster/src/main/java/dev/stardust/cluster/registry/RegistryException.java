@@ -1,6 +1,9 @@
 package dev.stardust.cluster.registry;
 
-/** The registry did not answer, or cannot: the outcome of what was asked is unknown. */
+/**
+ * Thrown when the cluster state store does not respond, for example without a majority. The request may or may not have
+ * applied.
+ */
 public final class RegistryException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

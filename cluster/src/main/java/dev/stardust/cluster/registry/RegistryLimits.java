@@ -3,7 +3,10 @@ package dev.stardust.cluster.registry;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** What a transaction may hold. The registry keeps decisions, not data: whoever reaches a limit stores in the wrong place. */
+/**
+ * The size limits of a cluster state transaction. The store is meant for metadata, so data that exceeds these limits
+ * belongs elsewhere.
+ */
 final class RegistryLimits {
     /** Longest key, lease id, request id or reason, in UTF-8 bytes. */
     static final int MAX_NAME_BYTES = 512;
@@ -14,12 +17,12 @@ final class RegistryLimits {
     /** Most conditions of a transaction, and most operations of one branch. */
     static final int MAX_PARTS = 4096;
 
-    /** Longest encoded transaction: well below the smallest gRPC and log buffer that it passes. */
+    /** Longest encoded transaction. It is well below the smallest gRPC or log buffer on its path. */
     static final int MAX_TXN_BYTES = 1 << 20;
 
     private RegistryLimits() {}
 
-    /** Throws {@link IllegalArgumentException}, naming the part, when the transaction breaks a limit. */
+    /** Throws an {@link IllegalArgumentException} that names the offending part if the transaction exceeds a limit. */
     static void check(Txn txn) {
         name("request id", txn.requestId());
         if (txn.requestId().isEmpty()) {
@@ -96,7 +99,7 @@ final class RegistryLimits {
     }
 
     private static void bytes(String what, String text, int limit) {
-        // A UTF-16 unit is at most three bytes of UTF-8: most texts need no encoding to be found short enough.
+        // A UTF-16 unit takes at most three bytes of UTF-8, so most strings need not be encoded for this check.
         if (text.length() * 3L > limit && text.getBytes(StandardCharsets.UTF_8).length > limit) {
             throw new IllegalArgumentException(what + " is longer than " + limit + " bytes");
         }
@@ -104,7 +107,7 @@ final class RegistryLimits {
 
     private static void count(String what, int n) {
         if (n > MAX_PARTS) {
-            throw new IllegalArgumentException(n + " " + what + " in a transaction, at most " + MAX_PARTS);
+            throw new IllegalArgumentException("a transaction has " + n + " " + what + ", but the limit is " + MAX_PARTS);
         }
     }
 

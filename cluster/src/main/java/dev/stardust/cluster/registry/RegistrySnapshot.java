@@ -21,7 +21,10 @@ import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
 import org.pcollections.TreePSet;
 
-/** A {@link RegistryState} as a file; the layout is in docs/internals/formats-registry.md. */
+/**
+ * Reads and writes Raft snapshot files of the cluster state ({@link RegistryState}). The layout is in
+ * docs/internals/formats-registry.md.
+ */
 final class RegistrySnapshot {
 
     /** "STDREGSN" in ASCII. */
@@ -83,14 +86,14 @@ final class RegistrySnapshot {
         }
     }
 
-    /** Throws {@link IOException} that names the file and what is wrong with it. */
+    /** Reads a snapshot. An {@link IOException} names the file and the problem. */
     static RegistryState read(Path file) throws IOException {
         try (InputStream raw = new BufferedInputStream(Files.newInputStream(file), 1 << 16)) {
             return read(raw);
         } catch (EOFException e) {
-            throw new IOException("registry snapshot " + file + " is cut short", e);
+            throw new IOException("cluster state snapshot " + file + " is truncated", e);
         } catch (IOException e) {
-            throw new IOException("registry snapshot " + file + ": " + e.getMessage(), e);
+            throw new IOException("cluster state snapshot " + file + ": " + e.getMessage(), e);
         }
     }
 
@@ -98,11 +101,11 @@ final class RegistrySnapshot {
         CheckedInputStream checked = new CheckedInputStream(raw, new CRC32C());
         DataInputStream in = new DataInputStream(checked);
         if (in.readLong() != MAGIC) {
-            throw new IOException("not a registry snapshot");
+            throw new IOException("not a cluster state snapshot");
         }
         int version = in.readInt();
         if (version != VERSION) {
-            throw new IOException("version " + version + "; this node knows version " + VERSION + ": upgrade it");
+            throw new IOException("the file has version " + version + ", but this node supports version " + VERSION + ": upgrade this node");
         }
         long term = in.readLong();
         long index = in.readLong();
@@ -121,7 +124,7 @@ final class RegistrySnapshot {
             throw new IOException("checksum does not match: the file is damaged");
         }
         if (in.read() != -1) {
-            throw new IOException("bytes after the checksum");
+            throw new IOException("unexpected bytes after the checksum");
         }
         return new RegistryState(
                 term, index, revision, TreePMap.fromSortedMap(entries), TreePMap.fromSortedMap(leases), results, order);
@@ -149,7 +152,7 @@ final class RegistrySnapshot {
             if (!entry.lease().isEmpty()) {
                 RegistryState.Lease lease = leases.get(entry.lease());
                 if (lease == null) {
-                    throw new IOException("key " + entry.key() + " lives by the unknown lease " + entry.lease());
+                    throw new IOException("key " + entry.key() + " refers to the unknown lease " + entry.lease());
                 }
                 leases.put(
                         entry.lease(),

@@ -13,25 +13,28 @@ import org.pcollections.TreePMap;
 import org.pcollections.TreePSet;
 
 /**
- * The registry after some prefix of its log: immutable, so a snapshot is written from it while later entries apply, and
- * pure, so every peer (and every simulation) that applies the same entries holds the same state. It knows no clock: a
- * lease ends by an entry, never by time.
+ * The cluster state after a prefix of the Raft log. It is immutable, so a snapshot can be written while later entries
+ * apply. It is deterministic, so all peers that apply the same entries have the same state. It reads no clock: only a
+ * log entry ends a lease.
  *
- * <p>The results of the last {@link #RESULT_WINDOW} transactions are part of the state, which is what makes a retry
- * apply once. A caller must give up on a request long before that many others can have applied.
+ * <p>The results of the last {@link #RESULT_WINDOW} transactions are part of the state, so a retried transaction
+ * applies only once. A caller must stop retrying long before that many other transactions can have applied.
  */
 public final class RegistryState {
-    /** How many results are remembered: minutes of the busiest cluster, and far more than any retry deadline. */
+    /**
+     * The number of results that are remembered. It covers minutes of the busiest cluster, far more than any retry
+     * deadline.
+     */
     public static final int RESULT_WINDOW = 20_000;
 
-    /** Before the first entry. */
+    /** The state before the first entry. */
     public static final RegistryState EMPTY = new RegistryState(
             0, 0, 0, TreePMap.empty(), TreePMap.empty(), HashTreePMap.empty(), AmortizedPQueue.empty());
 
-    /** A living lease and the keys that go with it. */
+    /** A live lease and the keys attached to it. */
     record Lease(long ttlMs, long renewRevision, TreePSet<String> keys) {}
 
-    /** What applying one entry gave; {@code events} are in the order in which they happened. */
+    /** The result of applying one entry. {@code events} are in the order in which they happened. */
     public record Applied(RegistryState state, TxnResult result, List<WatchEvent> events) {}
 
     private final long term;
@@ -89,7 +92,7 @@ public final class RegistryState {
         return found;
     }
 
-    /** Holds while nobody has written, made or deleted that key since. */
+    /** Returns a condition that holds until the key is written, created or deleted. */
     public Compare unchanged(String key) {
         Entry entry = entries.get(key);
         return entry == null ? new Compare.Absent(key) : new Compare.AtRevision(key, entry.modRevision());
@@ -126,7 +129,7 @@ public final class RegistryState {
      */
     public Applied apply(long term, long index, Txn txn) {
         if (index <= this.index) {
-            throw new IllegalStateException("entry " + index + " after entry " + this.index);
+            throw new IllegalStateException("log entry " + index + " is out of order: entry " + this.index + " was already applied");
         }
         TxnResult before = results.get(txn.requestId());
         if (before != null) {
@@ -168,7 +171,7 @@ public final class RegistryState {
         throw new IllegalArgumentException("unknown condition " + compare);
     }
 
-    /** Whether every lease that a put names lives at that point: checked first, since a transaction applies whole or not. */
+    /** Whether the lease of every put is alive at that point. Checked in advance, because a transaction is atomic. */
     private boolean leasesAlive(List<Op> ops) {
         Set<String> granted = new HashSet<>();
         Set<String> ended = new HashSet<>();
@@ -189,7 +192,7 @@ public final class RegistryState {
         return true;
     }
 
-    /** The next state in the making. */
+    /** Builds the next state. */
     private final class Changes {
         private final long next = revision + 1;
         private final List<WatchEvent> events = new ArrayList<>();

@@ -18,7 +18,10 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.LifeCycle;
 
-/** Ratis's side of the registry: turns log entries into {@link RegistryState#apply} and snapshots into files. */
+/**
+ * The Ratis state machine of the cluster state. It applies log entries with {@link RegistryState#apply}, and saves and
+ * loads snapshots.
+ */
 final class RegistryStateMachine extends BaseStateMachine {
     private final SnapshotFiles snapshots = new SnapshotFiles();
     private final LocalView view;
@@ -41,7 +44,7 @@ final class RegistryStateMachine extends BaseStateMachine {
                         IOException.class);
     }
 
-    /** After an error, as of a full disk, Ratis writes nothing more to its log, and the server goes on without. */
+    /** After an error such as a full disk, Ratis stops writing its log but keeps the server running. */
     @Override
     public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
         logFailed = true;
@@ -80,7 +83,7 @@ final class RegistryStateMachine extends BaseStateMachine {
         }
     }
 
-    /** Refuses on the leader what could not be applied, before it is in the log for ever. */
+    /** Rejects an undecodable transaction on the leader, before it becomes a permanent part of the log. */
     @Override
     public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
         TransactionContext context = super.startTransaction(request);
@@ -99,7 +102,7 @@ final class RegistryStateMachine extends BaseStateMachine {
         try {
             txn = TxnCodec.decode(entry.getStateMachineLogEntry().getLogData().toByteArray());
         } catch (IOException e) {
-            // Going on would make this peer's state differ from the others': Ratis closes the server on this.
+            // Continuing would make this peer's state diverge. Ratis closes the server on this exception.
             throw new IllegalStateException("cannot apply log entry " + entry.getIndex() + ": " + e.getMessage(), e);
         }
         RegistryState.Applied applied = state.apply(entry.getTerm(), entry.getIndex(), txn);
@@ -110,8 +113,8 @@ final class RegistryStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Answers the index of the last transaction applied here: who has applied as much reads what the leader would answer.
-     * Ratis's own last index would not do: it counts bookkeeping entries that followers learn of a heartbeat later.
+     * Returns the index of the last transaction applied here. A peer that has applied this index has the same state.
+     * Ratis's own last index includes bookkeeping entries, which followers only learn of a heartbeat later.
      */
     @Override
     public CompletableFuture<Message> query(Message request) {
@@ -120,8 +123,8 @@ final class RegistryStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Starts writing a snapshot, or tells of one that has been written since; the log goes on meanwhile. Ratis asks
-     * again with each entry until an index is given, and only then drops the log up to it.
+     * Starts writing a snapshot in the background, or returns the index of one that has since finished. Ratis calls
+     * this after each entry until it gets an index, and only then truncates the log.
      */
     @Override
     public long takeSnapshot() throws IOException {

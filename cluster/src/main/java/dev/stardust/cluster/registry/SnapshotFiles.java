@@ -14,7 +14,7 @@ import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.apache.ratis.util.MD5FileUtil;
 
-/** The snapshot files of one peer, written on a thread of their own. */
+/** Loads one Raft peer's snapshot files, and writes new ones on a background thread. */
 final class SnapshotFiles {
     /** A snapshot and the last log entry that it covers. */
     record Loaded(RegistryState state, TermIndex upTo) {}
@@ -28,7 +28,7 @@ final class SnapshotFiles {
         return storage;
     }
 
-    /** Null when there is none; throws when the newest cannot be read, since the log before it is gone. */
+    /** Returns the newest snapshot, or null. Throws if it is unreadable, because the log before it is gone. */
     Loaded loadLatest() throws IOException {
         SingleFileSnapshotInfo info = storage.loadLatestSnapshot();
         if (info == null) {
@@ -38,7 +38,10 @@ final class SnapshotFiles {
         return new Loaded(RegistrySnapshot.read(info.getFile().getPath()), info.getTermIndex());
     }
 
-    /** The index of a snapshot that was completed since the last call, else {@link RaftLog#INVALID_LOG_INDEX}. */
+    /**
+     * Starts a snapshot if none is being written. Returns the index of a snapshot completed since the last call, or
+     * {@link RaftLog#INVALID_LOG_INDEX}.
+     */
     long writeOrTell(RegistryState state, TermIndex upTo) throws IOException {
         if (writing == null) {
             writing = thread.submit(() -> write(state, upTo));
@@ -57,7 +60,7 @@ final class SnapshotFiles {
             newest = index;
             return index;
         } catch (ExecutionException e) {
-            throw new IOException("a registry snapshot could not be written: " + e.getCause(), e.getCause());
+            throw new IOException("cannot write a cluster state snapshot: " + e.getCause(), e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -69,8 +72,8 @@ final class SnapshotFiles {
         Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
         RegistrySnapshot.write(state, temporary);
         MD5Hash md5 = MD5FileUtil.computeMd5ForFile(temporary.toFile());
-        // In this order: Ratis deletes a digest without a snapshot at any time, and at its start skips a snapshot
-        // without a digest. Both must be durable before the log is cut.
+        // The order matters: Ratis may delete a digest without a snapshot at any time, and skips a snapshot without a
+        // digest at startup. Both must be durable before the log is truncated.
         DurableFiles.publish(temporary, file);
         MD5FileUtil.saveMD5File(file.toFile(), md5);
         DurableFiles.syncFolder(file.toAbsolutePath().getParent());
@@ -79,6 +82,6 @@ final class SnapshotFiles {
     }
 
     void close() {
-        Daemons.finish(thread, "writing a snapshot of the registry");
+        Daemons.finish(thread, "writing a cluster state snapshot");
     }
 }

@@ -3,12 +3,13 @@ package dev.stardust.cluster.registry;
 import java.util.List;
 
 /**
- * A compare-and-set transaction. A transaction sent twice under one request id applies once and answers the same.
+ * A compare-and-set transaction on the cluster state. If it is sent twice with the same request id, it applies once and
+ * returns the same result.
  *
- * @param requestId unique for ever, for example a random UUID
- * @param when conditions, all of which must hold
- * @param then applied in order when they do
- * @param otherwise applied in order when they do not
+ * @param requestId globally unique, for example a random UUID
+ * @param when the conditions, all of which must hold
+ * @param then applied in order if they hold
+ * @param otherwise applied in order if they do not
  */
 public record Txn(String requestId, List<Compare> when, List<Op> then, List<Op> otherwise) {
     public Txn {

@@ -9,7 +9,10 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Transactions as log entries and their results as replies; the layout is in docs/internals/formats-registry.md. */
+/**
+ * Encodes cluster state transactions as Raft log entries, and their results as replies. The layout is in
+ * docs/internals/formats-registry.md.
+ */
 final class TxnCodec {
     private static final int VERSION = 1;
 
@@ -28,7 +31,7 @@ final class TxnCodec {
 
     private TxnCodec() {}
 
-    /** Throws {@link IllegalArgumentException} when the transaction breaks a limit. */
+    /** Throws {@link IllegalArgumentException} if the transaction exceeds a limit. */
     static byte[] encode(Txn txn) {
         RegistryLimits.check(txn);
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(256);
@@ -46,8 +49,7 @@ final class TxnCodec {
             throw new UncheckedIOException(e);
         }
         if (bytes.size() > RegistryLimits.MAX_TXN_BYTES) {
-            throw new IllegalArgumentException("transaction " + txn.requestId() + " takes " + bytes.size()
-                    + " bytes, at most " + RegistryLimits.MAX_TXN_BYTES);
+            throw new IllegalArgumentException("transaction " + txn.requestId() + " has " + bytes.size() + " bytes, but the limit is " + RegistryLimits.MAX_TXN_BYTES);
         }
         return bytes.toByteArray();
     }
@@ -55,7 +57,7 @@ final class TxnCodec {
     /** Throws {@link IOException} for anything that {@link #encode} would not have written. */
     static Txn decode(byte[] bytes) throws IOException {
         if (bytes.length > RegistryLimits.MAX_TXN_BYTES) {
-            throw new IOException("a transaction of " + bytes.length + " bytes");
+            throw new IOException("the transaction is too large: " + bytes.length + " bytes");
         }
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
             version(in, "transaction");
@@ -189,13 +191,13 @@ final class TxnCodec {
         int version = in.readUnsignedByte();
         if (version != VERSION) {
             throw new IOException(
-                    what + " of version " + version + "; this node knows version " + VERSION + ": upgrade it");
+                    "the " + what + " has version " + version + ", but this node supports version " + VERSION + ": upgrade this node");
         }
     }
 
     private static void end(DataInputStream in, String what) throws IOException {
         if (in.read() != -1) {
-            throw new IOException("bytes after the end of a " + what);
+            throw new IOException("unexpected bytes after the end of a " + what);
         }
     }
 }

@@ -1,10 +1,10 @@
 package dev.stardust.cluster.registry;
 
-/** A change that was applied on this node, in the order of revisions. */
+/** A change to the cluster state that this node has applied. Watches receive these events in revision order. */
 public sealed interface WatchEvent {
     long revision();
 
-    /** Whether whoever follows the keys under {@code prefix} is to know. */
+    /** Whether a watch on {@code prefix} receives this event. */
     default boolean concerns(String prefix) {
         return true;
     }

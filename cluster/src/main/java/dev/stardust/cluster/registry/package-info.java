@@ -1,2 +1,2 @@
-/** The cluster's only truth: a small replicated store of keys with conditions, leases and watches. */
+/** The cluster state: a small key-value store with conditional transactions, leases and watches, replicated by Raft. */
 package dev.stardust.cluster.registry;

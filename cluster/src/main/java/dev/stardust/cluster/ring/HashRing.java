@@ -7,12 +7,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Which hosts own which of the {@value #SHARDS} shards: weighted rendezvous hashing. Immutable.
+ * Assigns the {@value #SHARDS} shards of the chunk store to hosts by weighted rendezvous hashing. Immutable.
  *
- * <p>Each (shard, host) pair has a score that depends on nothing else; the owners of a shard are the hosts with the
- * highest scores. So a member that joins only takes shards, and one that leaves only gives its own away: no shard ever
- * moves between two hosts that stay. The share of a host is its weight's share of all weights; with 1,024 shards the
- * deviation is that of a random draw (3 equal hosts with 2 replicas: 2% standard deviation).
+ * <p>Each (shard, host) pair has a fixed score, and the hosts with the highest scores own the shard. A joining host
+ * therefore only takes shards, and a leaving host only gives up its own; no shard moves between two remaining hosts. A
+ * host's share is proportional to its weight, with random variation (2% standard deviation for 3 equal hosts with 2
+ * replicas).
  */
 public final class HashRing {
     public static final int SHARDS = 1024;
@@ -56,7 +56,7 @@ public final class HashRing {
         return snapshot.members().keySet();
     }
 
-    /** Distinct hosts, best first: as many as the replication asks for, or all members when there are fewer. */
+    /** Returns the shard's owners, best first: one host per replica, or all members if there are fewer. */
     public List<String> owners(int shard) {
         return owners.get(shard);
     }
@@ -76,7 +76,10 @@ public final class HashRing {
         return shards;
     }
 
-    /** Whom to ask for what lies in a shard: its owners, then, since it may not have been moved yet, everyone else. */
+    /**
+     * Returns the hosts to try for a chunk: the shard's owners first, then all others, because the chunk may not have
+     * moved yet.
+     */
     public List<String> readOrder(int shard) {
         List<String> order = new ArrayList<>(owners.get(shard));
         for (String member : members()) {

@@ -8,10 +8,11 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Changes of the ring in the registry, each a compare-and-set with epoch + 1.
+ * Adds hosts to the chunk store's hash ring and removes them. Each change is a compare-and-set on the cluster state
+ * that increments the ring's epoch.
  *
- * <p>A change moves the ownership of shards, and their chunks follow later: until then, readers who miss a chunk at
- * its new owners ask every other member ({@link HashRing#readOrder}).
+ * <p>Shard ownership changes immediately, and the chunks move later. Until then, a reader that misses a chunk on its
+ * new owners tries every other member ({@link HashRing#readOrder}).
  */
 public final class RingMembership {
     private final Registry registry;
@@ -21,13 +22,13 @@ public final class RingMembership {
     }
 
     /**
-     * Makes the host a member with this weight; the first one makes the ring.
+     * Adds the host with this weight. The first host creates the ring.
      *
-     * @param replication used only by the first member
-     * @return the ring with the host in it
+     * @param replication used only by the first host
+     * @return the ring including the host
      */
     public CompletionStage<RingSnapshot> join(String host, int weight, int replication) {
-        return registry.change("taking host " + host + " into the ring", state -> {
+        return registry.change("adding host " + host + " to the chunk store", state -> {
             Optional<RingSnapshot> old = state.get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
             RingSnapshot next = old.map(ring -> ring.with(host, weight))
                     .orElseGet(() -> RingSnapshot.first(host, weight, replication));
@@ -38,9 +39,9 @@ public final class RingMembership {
         });
     }
 
-    /** Takes a host out, which is not the last; gives the ring without it. */
+    /** Removes a host, which must not be the last, and returns the new ring. */
     public CompletionStage<RingSnapshot> leave(String host) {
-        return registry.change("taking host " + host + " out of the ring", state -> {
+        return registry.change("removing host " + host + " from the chunk store", state -> {
             RingSnapshot next = RingSnapshot.fromJson(
                             state.get(RingSnapshot.KEY).orElseThrow().value())
                     .without(host);

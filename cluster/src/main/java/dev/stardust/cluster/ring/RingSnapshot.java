@@ -10,15 +10,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The ring as the registry keeps it under {@link #KEY}, as JSON:
- * {@code {"epoch":3,"replication":2,"members":{"host-a":1,"host-b":2}}}.
+ * The membership of the chunk store's hash ring. The cluster state holds it under {@link #KEY} as JSON: {@code
+ * {"epoch":3,"replication":2,"members":{"host-a":1,"host-b":2}}}.
  *
- * @param epoch grows by one with every change, at least 1
- * @param replication how many hosts each shard wants, at least 1
- * @param members host id to weight, weights from 1 to {@link #MAX_WEIGHT}
+ * @param epoch increases by one with every change; at least 1
+ * @param replication the desired number of replicas of each shard; at least 1
+ * @param members the weight of each host by id, from 1 to {@link #MAX_WEIGHT}
  */
 public record RingSnapshot(long epoch, int replication, SortedMap<String, Integer> members) {
-    /** Key of the registry. */
+    /** The ring's key in the cluster state. */
     public static final String KEY = "ring";
 
     public static final int MAX_WEIGHT = 1_000_000;
@@ -56,7 +56,7 @@ public record RingSnapshot(long epoch, int replication, SortedMap<String, Intege
         return new RingSnapshot(1, replication, new TreeMap<>(Map.of(host, weight)));
     }
 
-    /** The next ring, in which the host has this weight; this same ring when it has it already. */
+    /** Returns the next ring, in which the host has this weight; this ring if nothing changes. */
     public RingSnapshot with(String host, int weight) {
         if (Integer.valueOf(weight).equals(members.get(host))) {
             return this;
@@ -67,7 +67,7 @@ public record RingSnapshot(long epoch, int replication, SortedMap<String, Intege
     }
 
     /**
-     * The next ring, without the host; this same ring when it is no member.
+     * Returns the next ring, without the host; this ring if the host is not a member.
      *
      * @throws IllegalArgumentException if it is the last member
      */
@@ -97,12 +97,12 @@ public record RingSnapshot(long epoch, int replication, SortedMap<String, Intege
         try {
             RingSnapshot ring = JSON.readValue(json, RingSnapshot.class);
             if (ring == null) {
-                throw new IllegalArgumentException("registry key " + KEY + " holds null instead of a ring");
+                throw new IllegalArgumentException("cluster state key " + KEY + " holds null instead of a ring");
             }
             return ring;
         } catch (JsonProcessingException e) {
             throw new IllegalArgumentException(
-                    "registry key " + KEY + " does not hold a ring: " + e.getOriginalMessage(), e);
+                    "cluster state key " + KEY + " does not hold a ring: " + e.getOriginalMessage(), e);
         }
     }
 }

@@ -7,7 +7,10 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
-/** The newest ring that this node knows of. Epochs only grow: an older ring is ignored. */
+/**
+ * Tracks the newest version of the chunk store's hash ring that this node has seen, and notifies listeners of changes.
+ * Older versions are ignored.
+ */
 public final class RingView {
     private final List<Consumer<HashRing>> listeners = new CopyOnWriteArrayList<>();
     private volatile HashRing current;
@@ -18,7 +21,7 @@ public final class RingView {
     }
 
     /**
-     * Takes a ring if it is newer and tells the listeners, on this thread and in the order of epochs.
+     * Adopts a ring if it is newer, and notifies the listeners on this thread, in epoch order.
      *
      * @return whether it was newer
      */
@@ -44,7 +47,7 @@ public final class RingView {
         return () -> listeners.remove(listener);
     }
 
-    /** Follows the registry's key {@link RingSnapshot#KEY} until the watch is closed. */
+    /** Follows the cluster state key {@link RingSnapshot#KEY} until the watch is closed. */
     public Registry.Watch follow(Registry registry) {
         Registry.Watch watch = registry.watch(RingSnapshot.KEY, event -> {
             if (event instanceof WatchEvent.Written written) {

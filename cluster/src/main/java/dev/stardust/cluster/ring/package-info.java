@@ -1,2 +1,2 @@
-/** Which hosts keep a chunk: consistent hashing with weights. */
+/** Weighted consistent hashing, which decides which hosts store each chunk. */
 package dev.stardust.cluster.ring;

@@ -47,9 +47,12 @@ import org.bouncycastle.operator.bc.BcContentSignerBuilder;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.IPAddress;
 
-/** What signs the certificates of a cluster's nodes. Each node has it, and signs its own: none waits for another to renew. */
+/**
+ * The cluster's certificate authority (CA). Every node has the CA key and signs its own certificate, so renewal never
+ * depends on another node.
+ */
 public record Authority(X509Certificate certificate, PrivateKey key) {
-    /** Clocks of hosts may be so far apart. */
+    /** The tolerated clock skew between hosts. */
     private static final Duration SKEW = Duration.ofDays(1);
 
     private static final Duration LIFE = Duration.ofDays(30L * 365);
@@ -68,7 +71,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
                     signed(asAuthority(builder(name, name, pair, now, LIFE), pair.getPublic()), pair.getPrivate()),
                     pair.getPrivate());
         } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
-            throw new IllegalStateException("cannot make an authority", e);
+            throw new IllegalStateException("cannot create the cluster's certificate authority", e);
         }
     }
 
@@ -119,7 +122,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         }.build(PrivateKeyFactory.createKey(key.getEncoded()));
     }
 
-    /** A key and its certificate for the node at that address. */
+    /** Issues a key and a certificate for the node at that address. */
     KeyStore.PrivateKeyEntry issue(String address, Instant now, Duration life) {
         try {
             KeyPair pair = pair();
@@ -143,7 +146,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
                     key);
             return new KeyStore.PrivateKeyEntry(pair.getPrivate(), new X509Certificate[] {leaf, certificate});
         } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
-            throw new IllegalStateException("cannot make a certificate for " + address, e);
+            throw new IllegalStateException("cannot create a certificate for " + address, e);
         }
     }
 
@@ -162,7 +165,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         return generator.generateKeyPair();
     }
 
-    @SuppressWarnings("JavaUtilDate") // The library takes no other.
+    @SuppressWarnings("JavaUtilDate") // The library accepts only java.util.Date.
     private static X509v3CertificateBuilder builder(
             X500Principal issuer, X500Principal subject, KeyPair pair, Instant now, Duration life) {
         return new JcaX509v3CertificateBuilder(
@@ -180,7 +183,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
                 .getCertificate(builder.build(new JcaContentSignerBuilder("SHA256withECDSA").build(by)));
     }
 
-    /** Its certificate, as PEM: all that a client needs. */
+    /** Returns the CA certificate as PEM, which is all that a client needs. */
     public String publicText() {
         return pem(CERTIFICATE, encoded(clientCertificate()));
     }
@@ -212,7 +215,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
                             .generateCertificate(new ByteArrayInputStream(part(CERTIFICATE, text))),
                     KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(part(KEY, text))));
         } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw new IOException("it is no authority of a cluster: " + e.getMessage(), e);
+            throw new IOException("not a valid cluster CA certificate and key: " + e.getMessage(), e);
         }
     }
 
@@ -221,12 +224,12 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         int from = text.indexOf(begin);
         int to = text.indexOf("-----END " + kind, Math.max(0, from));
         if (from < 0 || to < from + begin.length()) {
-            throw new IllegalArgumentException("it has no " + kind);
+            throw new IllegalArgumentException("the " + kind + " block is missing");
         }
         return Base64.getMimeDecoder().decode(text.substring(from + begin.length(), to));
     }
 
-    /** Without the key. */
+    /** Omits the key. */
     @Override
     public String toString() {
         return certificate.getSubjectX500Principal().getName();

@@ -20,9 +20,12 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509TrustManager;
 
-/** What a node shows others, and whom it believes. Its certificate is made anew each day, when the next connection wants it. */
+/**
+ * A node's TLS credentials: its own certificate, and the cluster CA that it trusts. The certificate is reissued on the
+ * first connection after it is a day old.
+ */
 public final class Credentials extends X509ExtendedKeyManager {
-    /** The only version that is spoken. */
+    /** The only supported TLS version. */
     public static final String PROTOCOL = "TLSv1.3";
 
     private static final Duration RENEWED_AFTER = Duration.ofDays(1);
@@ -35,17 +38,17 @@ public final class Credentials extends X509ExtendedKeyManager {
     private final X509TrustManager trust;
     private final SSLContext context;
 
-    /** By aliases that are never used again: libraries keep what they were told of one. */
+    /** Aliases are never reused, because TLS libraries cache the key of each alias. */
     private final Deque<Map.Entry<String, KeyStore.PrivateKeyEntry>> issued = new ArrayDeque<>();
 
     private Instant issuedAt;
 
-    /** Those of the node at that address. */
+    /** Creates the credentials of the node at that address, with TLS required. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock) {
         this(authority, address, clock, TlsStage.REQUIRES);
     }
 
-    /** The same of a node that is at this stage. */
+    /** Creates the credentials of a node at the given TLS stage. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock, TlsStage stage) {
         this.stage = stage;
         this.authority = authority;
@@ -55,7 +58,7 @@ public final class Credentials extends X509ExtendedKeyManager {
         context = Trust.context(this, trust);
     }
 
-    /** That of a node with these; null is for one that has none. */
+    /** Returns the TLS stage of a node; null credentials mean plain text. */
     public static TlsStage stageOf(Credentials credentials) {
         return credentials == null ? TlsStage.PLAIN : credentials.stage;
     }
@@ -72,7 +75,7 @@ public final class Credentials extends X509ExtendedKeyManager {
         return context;
     }
 
-    /** One end of a connection between nodes: both show a certificate. */
+    /** Creates one end of a mutual TLS connection between nodes. */
     public SSLEngine engine(String host, int port, boolean client) {
         SSLEngine engine = context.createSSLEngine(host, port);
         engine.setUseClientMode(client);

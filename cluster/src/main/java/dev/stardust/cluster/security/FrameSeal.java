@@ -10,18 +10,19 @@ import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * Seals the payloads of one stream, or opens them, by AES-256-GCM: a counter of 8 bytes, the ciphertext, a tag of 16. A frame's kind and
- * number are part of what is proven, so none can be replayed. For one thread at a time.
+ * Encrypts or decrypts the frame payloads of one stream with AES-256-GCM. The output is an 8-byte counter, the
+ * ciphertext and a 16-byte tag. The frame's kind and sequence number are authenticated, which prevents replays. Not
+ * thread-safe.
  */
 public final class FrameSeal {
-    /** By how much a payload grows. */
+    /** The number of bytes that encryption adds to a payload. */
     public static final int EXTRA_BYTES = 24;
 
     private static final int KEY_BYTES = 32;
     private static final int TAG_BITS = 128;
     private static final int NONCE_BYTES = 12;
 
-    /** A key is used for two to the power of so many frames. */
+    /** The key changes after 2^KEY_SHIFT frames. */
     private static final int KEY_SHIFT = 18;
 
     private static final String HMAC = "HmacSHA256";
@@ -32,7 +33,7 @@ public final class FrameSeal {
     private long keyNumber = -1;
     private long counter;
 
-    /** One with a secret of {@link #newSecret}. */
+    /** Creates a cipher with a secret from {@link #newSecret}. */
     public FrameSeal(String secret) {
         this.secret = HexFormat.of().parseHex(secret);
         try {
@@ -42,7 +43,7 @@ public final class FrameSeal {
         }
     }
 
-    /** For one stream alone. */
+    /** Returns a new secret, which must be used for only one stream. */
     public static String newSecret(SecureRandom random) {
         byte[] secret = new byte[KEY_BYTES];
         random.nextBytes(secret);
@@ -59,7 +60,7 @@ public final class FrameSeal {
         }
     }
 
-    /** Seals the first bytes of one array into another. */
+    /** Encrypts the first {@code length} bytes of {@code plain} into {@code sealed}. */
     public void seal(byte kind, long sequence, byte[] plain, int length, byte[] sealed) {
         try {
             ByteBuffer.wrap(sealed).putLong(counter);
@@ -70,7 +71,7 @@ public final class FrameSeal {
         }
     }
 
-    /** The other way; false if that is not what the sender sealed under this kind and number. */
+    /** Decrypts a payload. Returns false if it is not authentic for this kind and sequence number. */
     public boolean open(byte kind, long sequence, byte[] sealed, int length, byte[] plain) {
         if (length < EXTRA_BYTES) {
             return false;

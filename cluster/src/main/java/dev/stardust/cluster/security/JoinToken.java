@@ -13,16 +13,17 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 
 /**
- * Lets a node into a cluster until it expires, and tells the node whom to believe: {@code sdj1.EXPIRY.AUTHORITY.PROOF}.
+ * A token that admits a new node to a cluster until it expires, and identifies the CA that the node must trust. Its
+ * form is {@code sdj1.EXPIRY.AUTHORITY.PROOF}.
  *
- * @param untilS seconds since 1970
- * @param authority SHA-256 of the authority's certificate, hex
- * @param proof HMAC of what stands before it, by the authority's key, hex
+ * @param untilS the expiry, in seconds since 1970
+ * @param authority the SHA-256 of the CA certificate, in hex
+ * @param proof the HMAC of the preceding parts under the CA key, in hex
  */
 public record JoinToken(long untilS, String authority, String proof) {
     private static final Pattern FORM = Pattern.compile("sdj1\\.([0-9]{1,12})\\.([0-9a-f]{64})\\.([0-9a-f]{64})");
 
-    /** A new one. */
+    /** Creates a token. */
     public static JoinToken of(Authority by, Instant until) {
         String authority = hash(by.certificate());
         byte[] said = ("sdj1." + until.getEpochSecond() + "." + authority).getBytes(StandardCharsets.US_ASCII);
@@ -32,12 +33,12 @@ public record JoinToken(long untilS, String authority, String proof) {
                 HexFormat.of().formatHex(FrameSeal.hmac(by.key().getEncoded(), said)));
     }
 
-    /** Reads one; fails with USAGE. */
+    /** Parses a token, or throws USAGE. */
     public static JoinToken parse(String text) {
         Matcher parts = FORM.matcher(text.strip());
         if (!parts.matches()) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "that is no join token: 'stardust cluster token' on a member prints one");
+                    ErrorCode.USAGE, "invalid join token: run 'stardust cluster token' on a cluster member to get one");
         }
         return new JoinToken(Long.parseLong(parts.group(1)), parts.group(2), parts.group(3));
     }
@@ -51,24 +52,24 @@ public record JoinToken(long untilS, String authority, String proof) {
         }
     }
 
-    /** Fails with REFUSED unless that authority made it, and it is still good. */
+    /** Throws REFUSED unless this CA issued the token and it has not expired. */
     public void require(Authority by, Instant now) {
         byte[] right = of(by, Instant.ofEpochSecond(untilS)).text().getBytes(StandardCharsets.US_ASCII);
         if (!MessageDigest.isEqual(right, text().getBytes(StandardCharsets.US_ASCII))) {
-            throw new ClusterException(ErrorCode.REFUSED, "the join token is not of this cluster");
+            throw new ClusterException(ErrorCode.REFUSED, "the join token does not belong to this cluster: run 'stardust cluster token' on a member" + " of this cluster to get one");
         }
         if (now.getEpochSecond() >= untilS) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "the join token has expired: make another by 'stardust cluster token'");
+                    ErrorCode.REFUSED, "the join token has expired: run 'stardust cluster token' on a cluster member to get a new one");
         }
     }
 
-    /** For connections to the members of its cluster alone. */
+    /** Returns a TLS context that trusts only the members of the token's cluster. */
     public SSLContext trust() {
         return Trust.pinned(certificate -> hash(certificate).equals(authority));
     }
 
-    /** As it is typed. */
+    /** Returns the token as the user enters it. */
     public String text() {
         return "sdj1." + untilS + "." + authority + "." + proof;
     }

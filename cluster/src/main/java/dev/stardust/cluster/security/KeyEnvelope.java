@@ -12,9 +12,9 @@ import java.util.HexFormat;
 import javax.crypto.KeyAgreement;
 
 /**
- * Brings an authority to a node over a connection that others may listen to. The node makes an envelope and tells its {@link #offer};
- * what is sealed to that opens with this envelope alone: X25519 of two keys that are made for it, then AES-256-GCM. It proves nothing
- * of who has offered, or sealed.
+ * Encrypts the cluster's CA key for a node, so that it can cross a connection that others may read. The node creates an
+ * envelope and sends its public key, the {@link #offer}; only that envelope can decrypt the response. It uses ephemeral
+ * X25519 keys and AES-256-GCM, and authenticates neither side.
  */
 public final class KeyEnvelope {
     private static final String CURVE = "X25519";
@@ -22,21 +22,21 @@ public final class KeyEnvelope {
 
     private final KeyPair pair;
 
-    /** A new one. */
+    /** Creates an envelope with a new key pair. */
     public KeyEnvelope() {
         try {
             pair = KeyPairGenerator.getInstance(CURVE).generateKeyPair();
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this JDK has no " + CURVE, e);
+            throw new IllegalStateException("this JDK does not support " + CURVE, e);
         }
     }
 
-    /** Its public key. */
+    /** Returns the envelope's public key. */
     public String offer() {
         return Base64.getEncoder().encodeToString(pair.getPublic().getEncoded());
     }
 
-    /** The authority with its key, for the envelope that made this offer. */
+    /** Encrypts the CA certificate and key for the envelope that made this offer. */
     public static String seal(Authority authority, String offer) throws IOException {
         KeyEnvelope own = new KeyEnvelope();
         byte[] plain = authority.secretText().getBytes(StandardCharsets.US_ASCII);
@@ -45,19 +45,19 @@ public final class KeyEnvelope {
         return own.offer() + " " + Base64.getEncoder().encodeToString(sealed);
     }
 
-    /** Reads what {@link #seal} made for this one. */
+    /** Decrypts the result of {@link #seal}. */
     public Authority open(String text) throws IOException {
         String[] parts = text.split(" ", -1);
         byte[] sealed = decoded(parts[parts.length - 1]);
         byte[] plain = new byte[Math.max(0, sealed.length - FrameSeal.EXTRA_BYTES)];
         if (parts.length != 2
                 || !sharedWith(parts[0], parts[0] + offer()).open(KIND, 0, sealed, sealed.length, plain)) {
-            throw new IOException("it was sealed for another, or changed on its way");
+            throw new IOException("cannot decrypt the CA key: it was encrypted for another node, or altered in transit");
         }
         return Authority.parse(new String(plain, StandardCharsets.US_ASCII));
     }
 
-    /** @param both the offers of who seals and of who opens, which the key is bound to */
+    /** @param both the public keys of the sender and the recipient, to which the derived key is bound */
     private FrameSeal sharedWith(String other, String both) throws IOException {
         try {
             KeyAgreement agreement = KeyAgreement.getInstance(CURVE);
@@ -67,7 +67,7 @@ public final class KeyEnvelope {
             return new FrameSeal(HexFormat.of()
                     .formatHex(FrameSeal.hmac(both.getBytes(StandardCharsets.US_ASCII), agreement.generateSecret())));
         } catch (GeneralSecurityException e) {
-            throw new IOException("the other end's key is none of " + CURVE, e);
+            throw new IOException("the other node's key is not a valid " + CURVE + " key", e);
         }
     }
 
@@ -75,7 +75,7 @@ public final class KeyEnvelope {
         try {
             return Base64.getDecoder().decode(text);
         } catch (IllegalArgumentException e) {
-            throw new IOException("it is no Base64", e);
+            throw new IOException("the key data is not valid Base64", e);
         }
     }
 }

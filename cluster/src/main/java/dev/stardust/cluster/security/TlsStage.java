@@ -5,20 +5,20 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * How far a node is on the way from plain text to TLS. Nodes of neighbouring stages understand each other, so a cluster gets there one
- * host at a time.
+ * A node's stage in the switch from plain text to TLS. Nodes at adjacent stages can communicate, so a cluster can
+ * switch one host at a time.
  */
 public enum TlsStage {
-    /** It has no authority. */
-    PLAIN("knows plain text alone"),
-    /** It takes connections of both kinds, and makes its own in plain text. */
+    /** The node has no CA. */
+    PLAIN("supports only plain text"),
+    /** The node accepts both kinds of connection, and connects in plain text. */
     ACCEPTS("accepts TLS"),
-    /** It takes both kinds, and makes its own with TLS. */
+    /** The node accepts both kinds of connection, and connects with TLS. */
     SPEAKS("speaks TLS"),
-    /** It takes and makes none in plain text. */
+    /** The node uses only TLS. */
     REQUIRES("refuses plain text");
 
-    /** The first byte of a TLS connection, and of none that a node makes in plain text. */
+    /** The first byte of a TLS connection. No plain text connection between nodes starts with it. */
     public static final int HANDSHAKE = 0x16;
 
     private final String text;
@@ -27,17 +27,17 @@ public enum TlsStage {
         this.text = text;
     }
 
-    /** The one with that {@link #label}. */
+    /** Returns the stage with that {@link #label}. */
     public static Optional<TlsStage> of(String label) {
         return Stream.of(values()).filter(stage -> stage.label().equals(label)).findFirst();
     }
 
-    /** In files, the registry and the API. */
+    /** Returns the name used in files, the cluster state and the API. */
     public String label() {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** For people, behind the name of a host. */
+    /** Returns a phrase for users that follows a host's name. */
     public String text() {
         return text;
     }
@@ -46,7 +46,7 @@ public enum TlsStage {
         return compareTo(other) < 0;
     }
 
-    /** The last has none but itself. */
+    /** Returns the next stage; the last stage returns itself. */
     public TlsStage next() {
         return switch (this) {
             case PLAIN -> ACCEPTS;
@@ -55,7 +55,7 @@ public enum TlsStage {
         };
     }
 
-    /** Whether the connections that it makes are of TLS, and the streams to it sealed. */
+    /** Whether the node connects with TLS, and incoming data streams are encrypted. */
     public boolean dialsTls() {
         return !isBefore(SPEAKS);
     }

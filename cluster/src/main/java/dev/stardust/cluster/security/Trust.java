@@ -23,13 +23,16 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
-/** Whom a connection believes. Loads nothing but the JDK: the command line has it too. */
+/**
+ * Builds the TLS contexts that decide which certificates a connection trusts. It depends only on the JDK, because the
+ * CLI uses it too.
+ */
 public final class Trust {
     private static final Pattern PEM = Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----");
 
     private Trust() {}
 
-    /** All that this authority has signed, and nobody else. */
+    /** Trusts only the certificates that this CA has signed. */
     static X509TrustManager in(X509Certificate authority) {
         return in(List.of(authority));
     }
@@ -49,7 +52,7 @@ public final class Trust {
         }
     }
 
-    /** @param own null for one that shows no certificate */
+    /** @param own null to present no certificate */
     static SSLContext context(KeyManager own, X509TrustManager trust) {
         try {
             SSLContext context = SSLContext.getInstance("TLS");
@@ -60,12 +63,12 @@ public final class Trust {
         }
     }
 
-    /** For a client of the cluster whose authority's certificate is in that file. */
+    /** Returns a client context that trusts the CA certificate in that file. */
     public static SSLContext of(Path file) throws IOException {
         try {
             return context(null, in(certificates(file)));
         } catch (CertificateException e) {
-            throw new IOException(file + " is no certificate: copy authority.pem from a node's data folder", e);
+            throw new IOException(file + " is not a certificate: copy authority.pem from a node's data directory", e);
         }
     }
 
@@ -103,7 +106,10 @@ public final class Trust {
                 CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
     }
 
-    /** For one that knows the authority only by the hash of its certificate, which a node shows behind its own. */
+    /**
+     * Returns a context for a client that knows only the hash of the CA certificate. The node sends that certificate in
+     * its chain.
+     */
     static SSLContext pinned(Predicate<X509Certificate> isAuthority) {
         return context(null, new X509TrustManager() {
             @Override
@@ -111,13 +117,13 @@ public final class Trust {
                 in(Stream.of(chain)
                                 .filter(isAuthority)
                                 .findFirst()
-                                .orElseThrow(() -> new CertificateException("it is of another cluster than the token")))
+                                .orElseThrow(() -> new CertificateException("the node belongs to a different cluster than the join token")))
                         .checkServerTrusted(chain, type);
             }
 
             @Override
             public void checkClientTrusted(X509Certificate[] chain, String type) throws CertificateException {
-                throw new CertificateException("this end serves nobody");
+                throw new CertificateException("this TLS context does not accept client connections");
             }
 
             @Override

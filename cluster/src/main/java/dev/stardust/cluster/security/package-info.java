@@ -1,2 +1,2 @@
-/** A cluster's authority, the certificates of its nodes, and tokens to join with. */
+/** The cluster's certificate authority, node certificates, join tokens and stream encryption. */
 package dev.stardust.cluster.security;

@@ -16,12 +16,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The media driver of a node, in its process: one thread, which naps for up to 2 ms at a time when there is nothing to
- * do and rests when that lasts ({@link RestingIdle}), and a helper.
+ * Runs the Aeron media driver, which moves bulk data over UDP, inside the node process. It uses one main thread and a
+ * helper. When idle, the main thread sleeps for up to 2 ms at a time, and longer after a while ({@link RestingIdle}).
  *
- * <p>Its files are sparse ({@link StreamTransport#reserving}) and lie in a folder of the node's data, not in {@code /dev/shm}, which is small in
- * containers. The folder is emptied at start and deleted on close: the caller holds the lock on the data folder, so
- * what is there is stale. Clients of an earlier driver notice within {@value #TIMEOUT_MS} ms.
+ * <p>Its files are sparse ({@link StreamTransport#reserving}) and are in the node's data directory, because {@code
+ * /dev/shm} is small in containers. The driver's directory is emptied at start and deleted on close; the caller holds
+ * the data directory's lock, so old content is stale. Clients of an earlier driver notice within {@value #TIMEOUT_MS}
+ * ms.
  */
 public final class AeronDriver implements AutoCloseable {
     static final long TIMEOUT_MS = 10_000;
@@ -41,21 +42,21 @@ public final class AeronDriver implements AutoCloseable {
         this.folder = folder;
     }
 
-    /** Starts a driver for this host alone. */
+    /** Starts a driver for loopback traffic only. */
     public static AeronDriver start(Path folder) {
         return start(folder, StreamTransport.DEFAULT_MTU_BYTES);
     }
 
     /**
-     * Starts a driver with this folder, which is made if need be.
+     * Starts a driver in this directory, which is created if necessary.
      *
-     * @param datagramBytes the payload of the largest datagrams that it sends: {@link DatagramSize}
+     * @param datagramBytes the largest datagram payload to send: see {@link DatagramSize}
      */
     public static AeronDriver start(Path folder, int datagramBytes) {
         return start(folder, datagramBytes, SocketOptions.NONE);
     }
 
-    /** As the other, and many datagrams take one call where the system has the options for that. */
+    /** Starts a driver that batches datagrams into one system call where the socket options allow it. */
     public static AeronDriver start(Path folder, int datagramBytes, SocketOptions options) {
         try {
             Files.createDirectories(folder.toAbsolutePath().getParent());
@@ -87,11 +88,11 @@ public final class AeronDriver implements AutoCloseable {
             fillLossReport(driver);
             return new AeronDriver(driver, folder, idle);
         } catch (IOException | RuntimeException e) {
-            throw new StreamException(Reason.DRIVER, "cannot start a media driver in " + folder, e);
+            throw new StreamException(Reason.DRIVER, "cannot start the Aeron media driver in " + folder, e);
         }
     }
 
-    /** Aeron makes it one hole, and writing that on a full disk would end the driver. */
+    /** Aeron creates this file sparse, and writing to it on a full disk would crash the driver. */
     private static void fillLossReport(MediaDriver driver) throws IOException {
         Path report = Path.of(driver.aeronDirectoryName(), LossReportUtil.LOSS_REPORT_FILE_NAME);
         try {
@@ -102,7 +103,7 @@ public final class AeronDriver implements AutoCloseable {
         }
     }
 
-    /** Events are what happens when streams and clients go away: their owners report it. */
+    /** An AeronEvent is normal when streams and clients go away, and their owners report that. */
     private static void log(Throwable e) {
         if (e instanceof AeronEvent) {
             LOG.debug("media driver: {}", e.toString());
@@ -111,12 +112,12 @@ public final class AeronDriver implements AutoCloseable {
         }
     }
 
-    /** A stream is about to be opened, which is quicker if the driver does not rest meanwhile. */
+    /** Wakes the driver, so that a stream that is about to be opened opens faster. */
     public void expectStream() {
         idle.expectWork();
     }
 
-    /** What clients connect to. */
+    /** Returns the directory that clients connect to. */
     public Path folder() {
         return folder;
     }
@@ -126,7 +127,7 @@ public final class AeronDriver implements AutoCloseable {
         driver.close();
     }
 
-    /** What the kernel grants (net.core.rmem_max): asking for more fails the driver. */
+    /** Returns the size that the kernel grants (net.core.rmem_max). The driver fails if it asks for more. */
     private static int receiveBufferBytes() throws IOException {
         try (DatagramChannel probe = DatagramChannel.open()) {
             probe.setOption(StandardSocketOptions.SO_RCVBUF, WANTED_SOCKET_BYTES);

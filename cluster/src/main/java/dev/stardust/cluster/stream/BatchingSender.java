@@ -14,7 +14,10 @@ import org.agrona.concurrent.status.AtomicCounter;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sends dozens of datagrams by one call where the kernel can. On the wire they are those that Aeron would send one by one. */
+/**
+ * An Aeron send endpoint that sends dozens of datagrams in one system call, using UDP segmentation offload where
+ * available. The datagrams on the wire are the same as without it.
+ */
 final class BatchingSender extends SendChannelEndpoint {
 
     private static final Logger LOG = LoggerFactory.getLogger(BatchingSender.class);
@@ -40,7 +43,10 @@ final class BatchingSender extends SendChannelEndpoint {
         cuts = offload.cutAt(datagramBytes);
     }
 
-    /** Aeron has one number for the size of frames, which its client has been given, and for how much it hands over at once. */
+    /**
+     * Aeron uses one MTU field both for the frame size, which its client has already read, and for the amount per send
+     * call. Raising it now enlarges only the latter.
+     */
     @Override
     public void registerForSend(NetworkPublication publication) {
         super.registerForSend(publication);
@@ -51,11 +57,11 @@ final class BatchingSender extends SendChannelEndpoint {
                 atOnce.setInt(publication, batchBytes);
             }
         } catch (ReflectiveOperationException e) {
-            LOG.info("datagrams go one by one: {}", e.toString());
+            LOG.info("UDP batching is off, so datagrams are sent one by one: {}", e.toString());
         }
     }
 
-    /** What is short of all is sent again, which does no harm. */
+    /** After a partial send, Aeron sends everything again, which is harmless. */
     @Override
     public int send(ByteBuffer frames) {
         int from = frames.position();
@@ -75,7 +81,7 @@ final class BatchingSender extends SendChannelEndpoint {
         return at - from;
     }
 
-    /** A receiver refuses a stream whose datagrams are said to be larger than its buffers. */
+    /** Puts the real datagram size in a setup frame, because a receiver refuses a size larger than its buffers. */
     private void tellDatagramSize(ByteBuffer frame) {
         if (frame.remaining() == SetupFlyweight.HEADER_LENGTH) {
             setup.wrap(frame, frame.position(), SetupFlyweight.HEADER_LENGTH);
@@ -102,17 +108,20 @@ final class BatchingSender extends SendChannelEndpoint {
         }
     }
 
-    /** A kernel that cannot cut refuses even a short datagram while it is told to. */
+    /** Turns segmentation off first. A kernel that cannot segment refuses even a short datagram while it is on. */
     private int sendOne(ByteBuffer datagram) {
         offload.cutAt(0);
         return super.send(datagram);
     }
 
-    /** IPsec, a device without checksums of its own, or a way that takes smaller packets, refuses a batch and takes a datagram. */
+    /**
+     * Falls back to single datagrams. IPsec, a device without checksum offload or a smaller path MTU can refuse a
+     * batch.
+     */
     private int sendRefused(ByteBuffer datagram, IOException refusal) {
         int sent = sendOne(datagram);
         if (sent > 0) {
-            LOG.info("datagrams to {} go one by one: {}", connectAddress, refusal.getMessage());
+            LOG.info("UDP batching to {} is off, so datagrams are sent one by one: {}", connectAddress, refusal.getMessage());
             cuts = false;
         }
         return sent;

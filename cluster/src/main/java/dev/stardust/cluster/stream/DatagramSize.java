@@ -4,34 +4,37 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 
-/** How much a datagram to other hosts may hold. One that IP must cut up is lost where routers or tunnels drop pieces. */
+/**
+ * Computes the largest UDP payload to send to other hosts without IP fragmentation. Some routers and tunnels drop
+ * fragments.
+ */
 public final class DatagramSize {
-    /** What Ethernet and most ways beyond it take. */
+    /** The MTU of Ethernet and most network paths. */
     public static final int USUAL_MTU = 1500;
 
-    /** The least that IPv4 promises. */
+    /** The minimum that IPv4 guarantees. */
     public static final int MIN_MTU = 576;
 
-    /** Of jumbo frames. */
+    /** The MTU of jumbo frames. */
     public static final int MAX_MTU = 9000;
 
-    /** Of IPv6 and UDP; those of IPv4 are smaller. */
+    /** The IPv6 and UDP headers. The IPv4 header is smaller. */
     private static final int HEADERS_BYTES = 40 + 8;
 
-    /** Of Aeron's frames. */
+    /** The alignment of Aeron's frames. */
     private static final int ALIGNMENT = 32;
 
     private DatagramSize() {}
 
     /**
-     * The largest payload, for Aeron.
+     * Returns the largest payload, for Aeron.
      *
-     * @param address of this host, which others send to
-     * @param mtu the largest IP packet that the way to them takes; less if this host's own interface does
+     * @param address this host's address, which others send to
+     * @param mtu the path MTU to the other hosts; the local interface's MTU is used if it is smaller
      */
     public static int of(InetAddress address, int mtu) throws IOException {
         if (address.isLoopbackAddress()) {
-            return StreamTransport.DEFAULT_MTU_BYTES; // All are on this host.
+            return StreamTransport.DEFAULT_MTU_BYTES; // All nodes are on this host.
         }
         NetworkInterface own = NetworkInterface.getByInetAddress(address);
         return payload(own == null ? mtu : Math.min(mtu, own.getMTU()));

@@ -7,14 +7,17 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.agrona.BitUtil;
 
-/** Finds the borders of datagrams in a row of Aeron's frames. Those that were received are hostile. */
+/** Finds the datagram boundaries in a buffer of consecutive Aeron frames. Received frames are untrusted input. */
 final class Datagrams {
 
     private static final int HEADER_BYTES = DataHeaderFlyweight.HEADER_LENGTH;
 
     private Datagrams() {}
 
-    /** Where a datagram of at most {@code most} bytes ends that begins at {@code from}; it has one frame at least. */
+    /**
+     * Returns the end of a datagram of at most {@code most} bytes that starts at {@code from}. It holds at least one
+     * frame.
+     */
     static int end(ByteBuffer frames, int from, int to, int most) {
         int end = from + onWire(frames, from, to);
         while (end < to && end - from < most) {
@@ -27,7 +30,10 @@ final class Datagrams {
         return end;
     }
 
-    /** Where those datagrams end that the kernel would cut as {@link #end} does: all of {@code bytes}, but for the last. */
+    /**
+     * Returns the end of a batch that the kernel would segment as {@link #end} does: every datagram but the last has
+     * exactly {@code bytes} bytes.
+     */
     static int batchEnd(ByteBuffer frames, int from, int to, int bytes) {
         int end = end(frames, from, to, bytes);
         for (int count = 1; end < to && end - from == count * bytes && count < UdpOffload.MOST_DATAGRAMS; count++) {
@@ -40,7 +46,9 @@ final class Datagrams {
         return end;
     }
 
-    /** Where the frames end that Aeron may take as one packet: they lie one after the other in one term of one stream. */
+    /**
+     * Returns the end of the frames that Aeron can take as one packet: consecutive frames in one term of one stream.
+     */
     static int runEnd(ByteBuffer frames, int from, int to) {
         int end = from + onWire(frames, from, to);
         int last = from;
@@ -66,7 +74,7 @@ final class Datagrams {
                         == next - last;
     }
 
-    /** What the frame takes of a datagram; all the rest if its length makes no sense. */
+    /** Returns the frame's size in a datagram, or all remaining bytes if its length is invalid. */
     private static int onWire(ByteBuffer frames, int at, int to) {
         int rest = to - at;
         if (rest < HEADER_BYTES) {
@@ -74,7 +82,7 @@ final class Datagrams {
         }
         int length = number(frames, at);
         int type = type(frames, at);
-        // Of padding and of a heartbeat only the header is sent.
+        // For padding and heartbeats, only the header is sent.
         if (type == HeaderFlyweight.HDR_TYPE_PAD || (type == HeaderFlyweight.HDR_TYPE_DATA && length == 0)) {
             return HEADER_BYTES;
         }

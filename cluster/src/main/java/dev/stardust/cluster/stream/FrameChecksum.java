@@ -4,7 +4,7 @@ import java.util.zip.CRC32C;
 import org.agrona.DirectBuffer;
 import org.agrona.checksum.Crc32c;
 
-/** CRC32C of a buffer without a copy, whether it lies on the heap or off it. For one thread. */
+/** Computes the CRC32C of a heap or off-heap buffer without copying it. Not thread-safe. */
 final class FrameChecksum {
     private final CRC32C heap = new CRC32C();
 

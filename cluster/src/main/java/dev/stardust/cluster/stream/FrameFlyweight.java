@@ -6,7 +6,7 @@ import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
 /**
- * One frame of a stream, in place over a buffer. Little-endian.
+ * Reads and writes one frame of a bulk data stream in place in a buffer. All numbers are little-endian.
  *
  * <pre>
  *   0                   1                   2                   3
@@ -56,7 +56,7 @@ final class FrameFlyweight {
     private DirectBuffer buffer;
     private int offset;
 
-    /** What is wrong with a frame. */
+    /** The result of validating a frame. */
     enum Fault {
         NONE,
         TOO_SHORT,
@@ -82,12 +82,12 @@ final class FrameFlyweight {
         return checksum;
     }
 
-    /** Looks at the frame that fills these bytes; its fields may be read only if the answer is {@link Fault#NONE}. */
+    /** Validates the frame in these bytes. Its fields may be read only if the result is {@link Fault#NONE}. */
     Fault wrap(DirectBuffer source, int at, int length, long token) {
         return wrap(source, at, length, token, 0);
     }
 
-    /** The same of one whose payload is longer by so much, since it is sealed. */
+    /** Validates an encrypted frame, whose payload is {@code extraBytes} longer. */
     Fault wrap(DirectBuffer source, int at, int length, long token, int extraBytes) {
         buffer = source;
         offset = at;

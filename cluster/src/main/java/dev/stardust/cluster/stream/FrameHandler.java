@@ -2,17 +2,17 @@ package dev.stardust.cluster.stream;
 
 import org.agrona.DirectBuffer;
 
-/** Takes what a {@link StreamReceiver} received, on the thread that polls it. */
+/** Handles the frames of a {@link StreamReceiver}, on the thread that polls it. */
 @FunctionalInterface
 public interface FrameHandler {
     /**
-     * A checked data frame.
+     * Handles a validated data frame.
      *
-     * @param buffer valid during the call only
-     * @return false to get the same frame again at the next poll: back pressure, up to the sender
+     * @param buffer valid only during the call
+     * @return false to get the same frame again at the next poll, which applies back pressure to the sender
      */
     boolean onFrame(DirectBuffer buffer, int offset, int length);
 
-    /** The other side tells, on this stream, what it received on the stream of the other direction. */
+    /** Handles the peer's receipt for the stream in the opposite direction. */
     default void onReceipt(StreamReceipt receipt) {}
 }

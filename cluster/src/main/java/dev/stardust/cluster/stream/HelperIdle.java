@@ -4,12 +4,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.agrona.concurrent.IdleStrategy;
 
-/** For the driver's helper, which opens files and looks up names: it rests until it is woken. Aeron's own way costs 3% of a core. */
+/**
+ * The idle strategy of the Aeron driver's helper thread, which opens files and resolves names. The thread sleeps until
+ * it is woken, because Aeron's default strategy costs 3% of a core.
+ */
 final class HelperIdle implements IdleStrategy {
 
     private volatile Thread helper;
 
-    /** There may be something to do. For any thread. */
+    /** Wakes the helper. Thread-safe. */
     void wake() {
         LockSupport.unpark(helper);
     }
@@ -29,6 +32,6 @@ final class HelperIdle implements IdleStrategy {
 
     @Override
     public void reset() {
-        // Every rest is as long.
+        // Every sleep has the same length, so there is nothing to reset.
     }
 }

@@ -8,13 +8,16 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import org.agrona.concurrent.status.AtomicCounter;
 
-/** Takes dozens of datagrams by one call where the kernel can, and gives Aeron as one packet those that follow each other. */
+/**
+ * An Aeron receive endpoint that reads dozens of datagrams in one system call, using UDP GRO where available. It passes
+ * consecutive frames to Aeron as one packet.
+ */
 final class JoiningReceiver extends ReceiveChannelEndpoint {
 
     private final SocketOptions options;
     private boolean joins;
 
-    /** What the kernel joined and Aeron must not: between position and limit. */
+    /** Between position and limit: data that the kernel coalesced, but that Aeron must get as separate packets. */
     private final ByteBuffer rest =
             ByteBuffer.allocateDirect(StreamSession.MAX_MTU_BYTES).limit(0);
 

@@ -5,6 +5,6 @@ import org.agrona.MutableDirectBuffer;
 /** Writes a frame's payload straight into the stream's buffer. */
 @FunctionalInterface
 public interface PayloadWriter {
-    /** Writes all bytes of the announced length. */
+    /** Writes exactly the announced number of bytes. */
     void write(MutableDirectBuffer buffer, int offset);
 }

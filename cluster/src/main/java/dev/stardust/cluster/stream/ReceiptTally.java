@@ -1,6 +1,9 @@
 package dev.stardust.cluster.stream;
 
-/** A receipt in the making. Written by one thread, readable by others only after that thread published it. */
+/**
+ * Accumulates the frame count, byte count and checksum for a {@link StreamReceipt}. One thread writes it, and must
+ * publish it safely before others read it.
+ */
 final class ReceiptTally {
     /** Odd, so that no frame's contribution is ever lost: golden ratio times 2^64. */
     private static final long FACTOR = 0x9e3779b97f4a7c15L;

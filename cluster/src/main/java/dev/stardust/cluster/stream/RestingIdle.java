@@ -6,22 +6,25 @@ import java.util.concurrent.locks.LockSupport;
 import org.agrona.concurrent.IdleStrategy;
 
 /**
- * For a thread that serves as long as its process lives: when there was hardly any work for a while it rests longer, so that
- * a node that has nothing to do costs little. The first work after that waits for up to {@link StreamIdle#REST_MS}.
+ * The idle strategy of the Aeron driver thread. After a period with little work it sleeps longer, so that an idle node
+ * uses little CPU. The next work then waits for up to {@link StreamIdle#REST_MS}.
  */
 final class RestingIdle implements IdleStrategy {
-    /** So many naps, some seconds, until it rests. */
+    /** The number of short sleeps, a few seconds in total, before the long sleeps start. */
     private static final int NAPS = 1_000;
 
-    /** Naps that a piece of work takes back. The driver's own timers are work too, now and then. */
+    /**
+     * How far a piece of work sets that count back. It is not reset, because the driver's own timers also count as
+     * work.
+     */
     private static final int NAPS_OF_WORK = 20;
 
-    /** More is to come after so many bytes at once, as the last round of a migration, for which a guest stands still. */
+    /** After this many bytes at once, more will follow, such as a migration's final round while the guest is paused. */
     private static final int BULK_BYTES = 16 << 10;
 
     private static final int ALERT_NAPS = 200;
 
-    /** A stream is opened within so long after it was announced. */
+    /** A stream is expected to open within this time after it was announced. */
     private static final long EXPECTED_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final IdleStrategy napping;
@@ -32,17 +35,17 @@ final class RestingIdle implements IdleStrategy {
     private volatile long expectsUntilNs = System.nanoTime();
 
     /**
-     * Waits.
+     * Creates the strategy.
      *
-     * @param longestNapMs while work is to be expected
-     * @param afterCommands is run after work that was not, or not only, datagrams
+     * @param longestNapMs the longest sleep while work is expected
+     * @param afterCommands runs after work that included more than datagrams
      */
     RestingIdle(long longestNapMs, Runnable afterCommands) {
         this.afterCommands = afterCommands;
         napping = StreamIdle.napping(longestNapMs);
     }
 
-    /** Commands are about to come, each of which would wait for a nap. For any thread. */
+    /** Shortens the sleeps, because commands are about to arrive and each would otherwise wait for one. Thread-safe. */
     void expectWork() {
         expectsUntilNs = System.nanoTime() + EXPECTED_NS;
         LockSupport.unpark(resting);
@@ -51,7 +54,8 @@ final class RestingIdle implements IdleStrategy {
     @Override
     public void idle(int workCount) {
         if (workCount > 0) {
-            // Of datagrams Aeron counts the bytes; amid many of them its other work is their receipts.
+            // Aeron counts datagram work in bytes, so an unaligned count implies other work. During a bulk transfer,
+            // that is only acknowledgements.
             if (alert == 0 && workCount % FrameDescriptor.FRAME_ALIGNMENT != 0) {
                 afterCommands.run();
             }

@@ -5,7 +5,7 @@ import org.agrona.DirectBuffer;
 import org.agrona.ExpandableArrayBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** The buffers in which the payloads of a sealed stream are sealed or opened. For one thread at a time. */
+/** Encrypts and decrypts the payloads of a stream in reusable buffers. Not thread-safe. */
 final class SealedPayload {
     private final FrameSeal seal;
     private final ExpandableArrayBuffer plain = new ExpandableArrayBuffer();
@@ -15,12 +15,12 @@ final class SealedPayload {
         seal = new FrameSeal(secret);
     }
 
-    /** Null for a stream in plain text. */
+    /** Returns null for an unencrypted stream. */
     static SealedPayload of(StreamSession session) {
         return session.secret() == null ? null : new SealedPayload(session.secret());
     }
 
-    /** What writes that payload sealed. No plain byte comes into Aeron's buffers. */
+    /** Returns a writer that encrypts the payload, so that no plain text reaches Aeron's buffers. */
     PayloadWriter sealing(byte kind, long sequence, int length, PayloadWriter writer) {
         return (buffer, offset) -> {
             makeRoom(length + FrameSeal.EXTRA_BYTES);
@@ -30,7 +30,7 @@ final class SealedPayload {
         };
     }
 
-    /** The payload of a frame, from 0 on, until the next call; null if that is not the sender's. */
+    /** Returns a frame's decrypted payload at offset 0, valid until the next call; null if it is not authentic. */
     DirectBuffer opened(FrameFlyweight frame, DirectBuffer buffer) {
         makeRoom(frame.payloadLength());
         buffer.getBytes(frame.payloadOffset(), sealed.byteArray(), 0, frame.payloadLength());

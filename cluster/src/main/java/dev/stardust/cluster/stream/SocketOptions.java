@@ -1,12 +1,12 @@
 package dev.stardust.cluster.stream;
 
-/** setsockopt(2) for the options that Java does not know. */
+/** Calls setsockopt(2) for socket options that Java does not support. */
 @FunctionalInterface
 public interface SocketOptions {
 
-    /** Of a system that has none. */
+    /** For a platform without these options. */
     SocketOptions NONE = (fd, level, name, value) -> false;
 
-    /** Whether the system took it. */
+    /** Sets an option, and returns whether the kernel accepted it. */
     boolean set(int fd, int level, int name, int value);
 }

@@ -1,12 +1,17 @@
 package dev.stardust.cluster.stream;
 
-/** A stream could not be opened or broke; it cannot be used any more, except after {@link Reason#TIMEOUT}. */
+/**
+ * Thrown when a bulk data stream cannot be opened or breaks. The stream is then unusable, except after {@link
+ * Reason#TIMEOUT}.
+ */
 public final class StreamException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Why. */
+    /** The cause of the failure. */
     public enum Reason {
-        /** Nobody listens there: wrong address, receiver gone before the first frame, or UDP blocked. */
+        /**
+         * No receiver responds: the address is wrong, the receiver closed before the first frame, or UDP is blocked.
+         */
         NOT_CONNECTED,
         /** The other side went away before the end of the stream. */
         PEER_GONE,

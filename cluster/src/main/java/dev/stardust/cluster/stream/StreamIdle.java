@@ -6,23 +6,23 @@ import org.agrona.concurrent.IdleStrategy;
 import org.agrona.concurrent.SleepingIdleStrategy;
 
 /**
- * How the ends of streams wait for each other. They nap soon instead of spinning: on a machine whose cores are all busy,
- * and guests see to that, every yield is a switch to somebody else and back.
+ * Idle strategies for the threads that send and receive streams. They sleep early instead of spinning, because guests
+ * keep all cores busy, and every yield then costs two context switches.
  */
 public final class StreamIdle {
-    /** How long threads rest that have nothing to do for long, in ms. Where a switch of threads is dear, as on emulated CPUs, more. */
+    /** The sleep of a long-idle thread, in ms. Raise it where context switches are expensive, as on emulated CPUs. */
     static final long REST_MS = Long.getLong("stardust.rest.ms", 10);
 
     private static final long SPINS = 1;
     private static final long YIELDS = 1;
     private static final long SHORTEST_NAP_US = 20;
 
-    /** Of a thread that knows that work is about to come. */
+    /** The sleep of a thread that expects work soon. */
     static final long ALERT_NAP_NS = TimeUnit.MICROSECONDS.toNanos(100);
 
     private StreamIdle() {}
 
-    /** For one waiting thread. */
+    /** Returns a backoff strategy for one thread. */
     public static IdleStrategy napping(long longestNapMs) {
         return new BackoffIdleStrategy(
                 SPINS,
@@ -31,7 +31,10 @@ public final class StreamIdle {
                 TimeUnit.MILLISECONDS.toNanos(longestNapMs));
     }
 
-    /** For a thread that passes a guest's memory on: too short to add to its pause, long enough for some datagrams to gather. */
+    /**
+     * Returns a strategy for a thread that transfers guest memory. Its sleep is too short to add to the downtime, but
+     * lets a few datagrams accumulate.
+     */
     public static IdleStrategy alert() {
         return new SleepingIdleStrategy(ALERT_NAP_NS);
     }

@@ -11,11 +11,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.DirectBuffer;
 
 /**
- * The receiving end of a stream. Polled by one thread; what it knows may be read by others.
+ * The receiving end of a bulk data stream. One thread polls it; other threads may read its status.
  *
- * <p>Memory is bounded: a receiver that does not poll holds at most three term buffers and one frame, and the sender
- * waits. Frames that are not the sender's (token, checksum, layout) are refused and counted; frames that are missing
- * break the stream.
+ * <p>Memory use is bounded: if the receiver does not poll, it holds at most three term buffers and one frame, and the
+ * sender waits. Frames with a wrong token, checksum or layout are rejected and counted. A missing frame breaks the
+ * stream.
  */
 public final class StreamReceiver implements AutoCloseable {
     private final StreamSession session;
@@ -51,22 +51,22 @@ public final class StreamReceiver implements AutoCloseable {
         imageGone = true;
     }
 
-    /** For the sender. */
+    /** Returns the session to pass to the sender. */
     public StreamSession session() {
         return session;
     }
 
-    /** Whether the sender has come. */
+    /** Whether the sender has connected. */
     public boolean isConnected() {
         return imageSeen;
     }
 
-    /** Whether the end of the stream was received and everything before it was. */
+    /** Whether the whole stream, including its end, has been received. */
     public boolean ended() {
         return end != null;
     }
 
-    /** What was received, once the stream has {@link #ended}, else what has been received so far (polling thread). */
+    /** Returns the totals received. Until the stream has {@link #ended}, only the polling thread may call this. */
     public StreamReceipt receipt() {
         StreamReceipt complete = end;
         return complete != null ? complete : tally.receipt();
@@ -78,12 +78,12 @@ public final class StreamReceiver implements AutoCloseable {
     }
 
     /**
-     * Hands received frames to the handler.
+     * Passes received frames to the handler.
      *
-     * @param fragmentLimit how many datagram-sized fragments to take at most
-     * @return how many were taken; 0 after the end
-     * @throws StreamException PEER_GONE or CORRUPT when the stream broke before its end, CLOSED, DRIVER; and whatever
-     *     the handler throws, after which the stream is broken too
+     * @param fragmentLimit the most datagram-sized fragments to process
+     * @return the number processed; 0 after the end
+     * @throws StreamException PEER_GONE or CORRUPT if the stream broke before its end, CLOSED or DRIVER. An
+     *     exception from the handler is passed on, and also breaks the stream.
      */
     public int poll(FrameHandler to, int fragmentLimit) {
         if (failure != null) {
@@ -93,7 +93,7 @@ public final class StreamReceiver implements AutoCloseable {
             return 0;
         }
         if (subscription.isClosed()) {
-            throw fail(new StreamException(Reason.CLOSED, session + " is closed here, or its media driver is gone"));
+            throw fail(new StreamException(Reason.CLOSED, session + " was closed on this host, or its media driver has stopped"));
         }
         boolean goneBefore = imageGone;
         handler = to;
@@ -117,7 +117,7 @@ public final class StreamReceiver implements AutoCloseable {
         subscription.close();
     }
 
-    /** Whether it closed its end and all it sent has been polled. */
+    /** Whether the sender has closed the stream and all of its data has been polled. */
     private boolean senderLeft() {
         return subscription.imageCount() > 0 && subscription.imageAtIndex(0).isEndOfStream();
     }
@@ -126,7 +126,7 @@ public final class StreamReceiver implements AutoCloseable {
         if (end != null || failure != null) {
             return Action.COMMIT;
         }
-        // Aeron passes what a handler throws to an error handler and goes on: keep it for poll() instead.
+        // Aeron would log a handler's exception and continue, so keep it for poll() to throw.
         try {
             return onFrame(buffer, offset, length);
         } catch (RuntimeException e) {
@@ -138,7 +138,7 @@ public final class StreamReceiver implements AutoCloseable {
     private Action onFrame(DirectBuffer buffer, int offset, int length) {
         int extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
         boolean sound = frame.wrap(buffer, offset, length, session.token(), extraBytes) == FrameFlyweight.Fault.NONE;
-        // Who listens in knows the token of a sealed stream, and can send its frames again.
+        // An eavesdropper knows the token of an encrypted stream, and can replay its frames.
         DirectBuffer payload = !sound
                 ? null
                 : sealed == null ? buffer : frame.sequence() < nextSequence ? null : sealed.opened(frame, buffer);
@@ -172,7 +172,7 @@ public final class StreamReceiver implements AutoCloseable {
         StreamReceipt received = tally.receipt();
         if (!sent.equals(received)) {
             throw new StreamException(
-                    Reason.CORRUPT, session + " does not add up: sent " + sent + ", received " + received);
+                    Reason.CORRUPT, session + " is corrupt: the sender counted " + sent + ", but the receiver counted " + received);
         }
         end = received;
     }

@@ -14,11 +14,10 @@ import org.agrona.concurrent.IdleStrategy;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The sending end of a stream. For one thread at a time.
+ * The sending end of a bulk data stream. Not thread-safe.
  *
- * <p>Frames that fit a datagram are written in place into Aeron's term buffer, and Aeron's driver fills datagrams with
- * as many of them as fit; larger ones are put together in a buffer of the sender and cut up by Aeron. Sending allocates
- * nothing.
+ * <p>Frames that fit in a datagram are written directly into Aeron's term buffer, and the driver packs them into
+ * datagrams. Larger frames are assembled in the sender's buffer and fragmented by Aeron. Sending allocates nothing.
  */
 public final class StreamSender implements AutoCloseable {
     private final StreamSession session;
@@ -52,15 +51,15 @@ public final class StreamSender implements AutoCloseable {
         return publication.maxMessageLength() - FrameFlyweight.HEADER_LENGTH - extraBytes;
     }
 
-    /** Whether the receiver is there at this moment. */
+    /** Whether the receiver is currently connected. */
     public boolean isConnected() {
         return publication.isConnected();
     }
 
     /**
-     * Waits until the receiver is there.
+     * Waits until the receiver is connected.
      *
-     * @throws StreamException NOT_CONNECTED after the time
+     * @throws StreamException NOT_CONNECTED on timeout
      */
     public void awaitConnected(long timeoutMs) {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
@@ -75,9 +74,9 @@ public final class StreamSender implements AutoCloseable {
     }
 
     /**
-     * Sends a data frame if there is room.
+     * Sends a data frame without blocking.
      *
-     * @return false when there is none at the moment (or no receiver yet): try again
+     * @return false if the buffer is full or the receiver is not connected yet; try again
      * @throws StreamException TOO_LARGE, PEER_GONE, DRIVER or CLOSED
      */
     public boolean offer(DirectBuffer source, int offset, int length) {
@@ -90,9 +89,10 @@ public final class StreamSender implements AutoCloseable {
     }
 
     /**
-     * Sends a data frame, waiting for room.
+     * Sends a data frame, and waits for buffer space if necessary.
      *
-     * @throws StreamException as offer, and TIMEOUT, NOT_CONNECTED or INTERRUPTED when nothing was sent
+     * @throws StreamException as for offer; also TIMEOUT, NOT_CONNECTED or INTERRUPTED, in which case nothing was
+     *     sent
      */
     public void send(DirectBuffer source, int offset, int length, long timeoutMs) {
         send(FrameFlyweight.KIND_DATA, length, copy.from(source, offset, length), timeoutMs);
@@ -103,15 +103,15 @@ public final class StreamSender implements AutoCloseable {
         send(FrameFlyweight.KIND_DATA, length, writer, timeoutMs);
     }
 
-    /** Tells the other side what was received on the stream of the other direction. */
+    /** Sends the receipt for the stream in the opposite direction. */
     public void sendReceipt(StreamReceipt receipt, long timeoutMs) {
         sendNumbers(FrameFlyweight.KIND_RECEIPT, receipt, timeoutMs);
     }
 
     /**
-     * Sends the end of the stream; nothing can be sent after it.
+     * Sends the end of the stream. Nothing can be sent after it.
      *
-     * @return what was sent: all of it arrived when the receiver's receipt is equal
+     * @return the totals sent; everything arrived if the receiver's receipt is equal
      */
     public StreamReceipt finish(long timeoutMs) {
         StreamReceipt sent = tally.receipt();
@@ -120,18 +120,18 @@ public final class StreamSender implements AutoCloseable {
         return sent;
     }
 
-    /** Stands for all frames so far, for {@link #isTaken}. */
+    /** Returns the position after all frames so far, for {@link #isTaken}. */
     public long mark() {
         return publication.position();
     }
 
     /**
-     * Whether the receiver has worked through the frames before that mark; to be asked until it has. Nothing comes back on a stream but
-     * room, so this fills more of that than the two ends have: with padding, of which only headers cross.
+     * Whether the receiver has processed all frames before the mark. Poll until it has. Flow control is a stream's only
+     * feedback, so this sends more padding than both ends can buffer. Only the headers of padding cross the network.
      */
     public boolean isTaken(long mark) {
         int most = publication.maxMessageLength();
-        // Each end has half a term, and goes beyond that by one piece.
+        // Each end buffers half a term, and may exceed that by one message.
         while (publication.position() - mark < publication.termBufferLength() + 3L * most) {
             if (!accepted(publication.appendPadding(most - FrameDescriptor.FRAME_ALIGNMENT))) {
                 return false;
@@ -140,12 +140,12 @@ public final class StreamSender implements AutoCloseable {
         return true;
     }
 
-    /** What has been sent so far. */
+    /** Returns the totals sent so far. */
     public StreamReceipt sent() {
         return tally.receipt();
     }
 
-    /** Closes the stream. Without {@link #finish} before, the receiver takes it as broken. */
+    /** Closes the stream. Without a preceding {@link #finish}, the receiver treats it as broken. */
     @Override
     public void close() {
         publication.close();
@@ -173,7 +173,7 @@ public final class StreamSender implements AutoCloseable {
             throw new StreamException(Reason.INTERRUPTED, "interrupted while sending on " + session);
         }
         if (System.nanoTime() - deadlineNs >= 0) {
-            String what = reason == Reason.TIMEOUT ? " took nothing for " : " has no receiver after ";
+            String what = reason == Reason.TIMEOUT ? " accepted no data for " : " has no receiver after ";
             throw new StreamException(reason, session + what + timeoutMs + " ms");
         }
         idle.idle();
@@ -181,13 +181,12 @@ public final class StreamSender implements AutoCloseable {
 
     private boolean offer(byte kind, int length, PayloadWriter writer) {
         if (finished) {
-            throw new StreamException(Reason.CLOSED, session + " was finished before");
+            throw new StreamException(Reason.CLOSED, session + " is already finished");
         }
         if (length < 0 || length > maxPayloadBytes()) {
             throw new StreamException(
                     Reason.TOO_LARGE,
-                    "a frame of " + length + " bytes is over the " + maxPayloadBytes() + " that " + session
-                            + " carries");
+                    "a frame of " + length + " bytes exceeds the limit of " + maxPayloadBytes() + " for " + session);
         }
         int frameLength = FrameFlyweight.HEADER_LENGTH + length + extraBytes;
         PayloadWriter payload = sealed == null ? writer : sealed.sealing(kind, sequence, length, writer);
@@ -236,7 +235,7 @@ public final class StreamSender implements AutoCloseable {
         }
     }
 
-    /** Whether Aeron took the frame; false when it may take it later. */
+    /** Whether Aeron accepted the frame; false if it may accept it later. */
     private boolean accepted(long position) {
         if (position > 0) {
             connectedOnce = true;
@@ -252,14 +251,14 @@ public final class StreamSender implements AutoCloseable {
             throw closed();
         }
         if (position == Publication.MAX_POSITION_EXCEEDED) {
-            throw new StreamException(Reason.CLOSED, session + " has carried all that one stream can; open another");
+            throw new StreamException(Reason.CLOSED, session + " has reached the maximum length of a stream: open a new one");
         }
         connectedOnce = true;
         return false;
     }
 
     private StreamException closed() {
-        return new StreamException(Reason.CLOSED, session + " is closed here, or its media driver is gone");
+        return new StreamException(Reason.CLOSED, session + " was closed on this host, or its media driver has stopped");
     }
 
     /** Copies from a buffer; reused, so that sending allocates nothing. */

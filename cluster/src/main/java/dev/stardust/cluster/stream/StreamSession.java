@@ -1,15 +1,15 @@
 package dev.stardust.cluster.stream;
 
 /**
- * What the receiving side tells the sending side in the handshake that opens a stream. Used once: who wants to send
- * again after a break asks for another one.
+ * The connection details that a stream's receiver gives to its sender. A session is used only once; after a failure the
+ * sender must request a new one.
  *
- * @param endpoint {@code HOST:PORT} of the receiver's media driver (UDP)
- * @param streamId of this stream alone at that endpoint
- * @param sessionId Aeron session that the receiver listens to; others are dropped by its driver
- * @param token in every frame; frames without it are refused. Secret
- * @param mtuBytes largest datagram's payload, a multiple of 32 from 1408 to 65504
- * @param secret what its payloads are sealed with; null if they are not
+ * @param endpoint the UDP {@code HOST:PORT} of the receiver's media driver
+ * @param streamId the stream's id, unique at that endpoint
+ * @param sessionId the Aeron session that the receiver listens to; its driver drops all others
+ * @param token a secret that every frame must carry
+ * @param mtuBytes the largest datagram payload, a multiple of 32 from 1408 to 65504
+ * @param secret the encryption secret; null for an unencrypted stream
  */
 public record StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes, String secret) {
     public static final int MIN_MTU_BYTES = 1408;
@@ -22,7 +22,7 @@ public record StreamSession(String endpoint, int streamId, int sessionId, long t
         checkMtu(mtuBytes);
     }
 
-    /** One in plain text. */
+    /** Creates an unencrypted session. */
     public StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes) {
         this(endpoint, streamId, sessionId, token, mtuBytes, null);
     }
@@ -34,7 +34,7 @@ public record StreamSession(String endpoint, int streamId, int sessionId, long t
         }
     }
 
-    /** Without the token, which is a secret. */
+    /** Omits the token, which is a secret. */
     @Override
     public String toString() {
         return "stream " + streamId + " to " + endpoint;

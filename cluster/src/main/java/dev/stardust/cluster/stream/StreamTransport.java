@@ -16,16 +16,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A process's way to the media driver of its host: opens receivers and senders. The node and its workers each have
- * one. Opening and closing are safe for any thread; they wait for the driver (usually a millisecond).
+ * A process's connection to its host's Aeron media driver, used to open stream receivers and senders. The node and each
+ * worker have their own. Opening and closing are thread-safe and wait for the driver, usually for a millisecond.
  */
 public final class StreamTransport implements AutoCloseable {
-    /** Suits loopback. In a session it stands for what the sender's driver sends to other hosts: {@link DatagramSize}. */
+    /**
+     * Suits loopback. In a session, this value means the sender driver's own size for other hosts: see {@link
+     * DatagramSize}.
+     */
     public static final int DEFAULT_MTU_BYTES = 8192;
 
     private static final Logger LOG = LoggerFactory.getLogger(StreamTransport.class);
 
-    /** What five streams take of the disk. */
+    /** The disk space that five streams need. */
     private static final long AMPLE_BYTES = 16 << 20;
 
     private static final int BRIEF_SHARE = 5;
@@ -49,15 +52,15 @@ public final class StreamTransport implements AutoCloseable {
     /**
      * Connects to a running media driver.
      *
-     * @param aeronFolder the driver's folder
-     * @param endpoint {@code HOST:PORT}, UDP, of this host: where other hosts send to
-     * @throws StreamException DRIVER when there is no driver
+     * @param aeronFolder the driver's directory
+     * @param endpoint this host's UDP {@code HOST:PORT}, which other hosts send to
+     * @throws StreamException DRIVER if there is no driver
      */
     public static StreamTransport connect(Path aeronFolder, String endpoint) {
         return new StreamTransport(aeronFolder, endpoint, StreamIdle.REST_MS);
     }
 
-    /** As {@link #connect}, for a short while: it hears of senders sooner, and costs more while none comes. */
+    /** Like {@link #connect}, for short-lived use. It notices senders sooner, but uses more CPU while idle. */
     public static StreamTransport connectBriefly(Path aeronFolder, String endpoint) {
         return new StreamTransport(aeronFolder, endpoint, Math.max(1, StreamIdle.REST_MS / BRIEF_SHARE));
     }
@@ -65,7 +68,7 @@ public final class StreamTransport implements AutoCloseable {
     private Aeron client(Path aeronFolder) {
         if (!Files.isDirectory(aeronFolder)) {
             throw new StreamException(
-                    Reason.DRIVER, "no media driver in " + aeronFolder + ": is the node running, and may we read it?");
+                    Reason.DRIVER, "no media driver in " + aeronFolder + ": check that the node is running and that this process can read the directory");
         }
         try {
             return Aeron.connect(new Aeron.Context()
@@ -76,13 +79,13 @@ public final class StreamTransport implements AutoCloseable {
                     .errorHandler(e -> LOG.warn("stream transport: {}", e.toString()))
                     .subscriberErrorHandler(e -> LOG.warn("stream receiver: {}", e.toString())));
         } catch (AeronException e) {
-            throw new StreamException(Reason.DRIVER, "media driver in " + aeronFolder + " does not answer", e);
+            throw new StreamException(Reason.DRIVER, "the media driver in " + aeronFolder + " does not respond", e);
         }
     }
 
     /**
-     * Does something with the connection to the driver, which is made again when the driver was restarted or took us for
-     * dead (a long pause of this process). Streams opened before are broken then.
+     * Runs an action on the driver connection. Reconnects if the driver was restarted, or dropped this client after a
+     * long pause. Streams that were opened earlier are then broken.
      */
     private synchronized <T> T withDriver(Function<Aeron, T> action) {
         if (closed) {
@@ -94,7 +97,7 @@ public final class StreamTransport implements AutoCloseable {
             } catch (RegistrationException e) {
                 throw e;
             } catch (AeronException e) {
-                LOG.info("connecting to the media driver again: {}", e.toString());
+                LOG.info("reconnecting to the media driver: {}", e.toString());
                 aeron.close();
             }
         }
@@ -103,20 +106,20 @@ public final class StreamTransport implements AutoCloseable {
     }
 
     /**
-     * Streams take their space on the disk at once from now on, since a hole that is written on a full disk ends the driver. For streams
-     * that last; not in workers, which may not ask how full a disk is.
+     * Makes new streams allocate their disk space up front, because writing to a sparse file on a full disk crashes the
+     * driver. Meant for long-lived streams. Workers cannot use it, because they may not query free disk space.
      */
     public StreamTransport reserving() {
         reserves = true;
         return this;
     }
 
-    /** The last of the space must do for all the streams that move a VM away. */
+    /** Stays sparse on a nearly full disk, so that the remaining space is enough to migrate VMs away. */
     private boolean isSparse() {
         return !reserves || aeronFolder.toFile().getUsableSpace() < AMPLE_BYTES;
     }
 
-    /** Whether streams to here are sealed from now on. Their sessions must then cross by TLS. */
+    /** Sets whether new incoming streams are encrypted. Their sessions must then be sent over TLS. */
     public StreamTransport sealing(boolean on) {
         seals = on;
         return this;
@@ -127,7 +130,7 @@ public final class StreamTransport implements AutoCloseable {
         return openReceiver(DEFAULT_MTU_BYTES);
     }
 
-    /** Opens the receiving end of a new stream; its session goes to the sender. */
+    /** Opens the receiving end of a new stream. Pass its session to the sender. */
     public StreamReceiver openReceiver(int mtuBytes) {
         StreamSession session = new StreamSession(
                 endpoint,
@@ -149,7 +152,7 @@ public final class StreamTransport implements AutoCloseable {
                     channel, session.streamId(), receiver::onAvailable, receiver::onUnavailable)));
         } catch (AeronException | IllegalStateException e) {
             throw new StreamException(
-                    Reason.DRIVER, "cannot receive on UDP " + endpoint + ": is the port used by another program?", e);
+                    Reason.DRIVER, "cannot receive on UDP " + endpoint + ": check whether another program is using the port", e);
         }
         return receiver;
     }

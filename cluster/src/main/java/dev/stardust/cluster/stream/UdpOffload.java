@@ -5,10 +5,13 @@ import org.agrona.UnsafeApi;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Has Linux cut and join the datagrams of one socket, so that dozens take one call and one walk through its network code: udp(7). */
+/**
+ * Enables Linux UDP segmentation and receive offload on one socket, so that dozens of datagrams need only one system
+ * call and one pass through the network stack. See udp(7).
+ */
 final class UdpOffload {
 
-    /** The kernel cuts no more out of one call. */
+    /** The kernel's limit on segments per call. */
     static final int MOST_DATAGRAMS = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(UdpOffload.class);
@@ -30,12 +33,12 @@ final class UdpOffload {
             return UnsafeApi.getInt(
                     channel, UnsafeApi.objectFieldOffset(channel.getClass().getDeclaredField("fdVal")));
         } catch (NoSuchFieldException e) {
-            LOG.info("datagrams go one by one, since this Java does not tell the descriptor of a socket");
+            LOG.info("UDP batching is off, because this JVM does not expose socket descriptors");
             return -1;
         }
     }
 
-    /** Whether what is written from now on leaves in datagrams of so many bytes; 0 for in one. */
+    /** Sets the segment size for later writes, and returns whether it is in effect. 0 turns segmentation off. */
     boolean cutAt(int bytes) {
         if (bytes != cutAt && fd >= 0 && options.set(fd, SOL_UDP, UDP_SEGMENT, bytes)) {
             cutAt = bytes;
@@ -43,7 +46,7 @@ final class UdpOffload {
         return bytes == cutAt;
     }
 
-    /** Whether one read may give several datagrams of one sender from now on. */
+    /** Lets one read return several datagrams from one sender, and returns whether that is in effect. */
     boolean join() {
         return fd >= 0 && options.set(fd, SOL_UDP, UDP_GRO, 1);
     }

@@ -1,6 +1,7 @@
 /**
- * Bulk bytes over Aeron: streams of checked frames between processes of the cluster, each opened by a handshake on
- * another channel (an actor message, a worker's socket). Knows nothing of actors, so that workers can use it.
+ * Bulk data transfer over Aeron: streams of checksummed frames between the processes of a cluster. A handshake on
+ * another channel, such as an actor message or a worker's socket, opens each stream. The package does not depend on
+ * actors, so that workers can use it.
  *
  * <pre>
  *   receiver's process                            sender's process

@@ -96,7 +96,7 @@ public final class MigrationSourceCore extends SourceEnding {
                     placementRevision = revision;
                     read(MigrationRecord.key(vm()), trusting);
                 } else {
-                    notOpened("VM " + vm() + " is not placed here at epoch " + attempt.epoch());
+                    notOpened("VM " + vm() + " is no longer assigned to the source host (expected placement epoch " + attempt.epoch() + ")");
                 }
             }
             case TAKING_BACK -> {

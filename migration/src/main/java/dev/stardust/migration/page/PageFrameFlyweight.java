@@ -6,7 +6,7 @@ import java.util.zip.CRC32C;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * One frame of a page stream, in a direct buffer of its own. All numbers are little-endian and unsigned.
+ * Reads and writes one frame of a migration's page stream in its own buffer. Numbers are little-endian and unsigned.
  *
  * <pre>
  *   0                   1                   2                   3
