@@ -33,8 +33,8 @@ public final class WireTypes extends Setup {
         String manifest = id + ":" + version;
         Class<?> taken = types.get(manifest);
         if (taken != null) {
-            throw new IllegalArgumentException(
-                    "cannot register " + type.getName() + " as wire type " + manifest + ": that id belongs to " + taken.getName());
+            throw new IllegalArgumentException("cannot register " + type.getName() + " as wire type " + manifest
+                    + ": that id belongs to " + taken.getName());
         }
         String other = manifests.get(type);
         if (other != null) {

@@ -36,7 +36,8 @@ public record Change<T>(List<Compare> when, List<Op> then, T answer) {
                             return CompletableFuture.completedFuture(change.answer);
                         }
                         if (left <= 1) {
-                            throw new RegistryException(what + ": gave up after " + ATTEMPTS + " conflicts with concurrent changes to the cluster state");
+                            throw new RegistryException(what + ": gave up after " + ATTEMPTS
+                                    + " conflicts with concurrent changes to the cluster state");
                         }
                         return attempt(registry, what, decide, left - 1);
                     });

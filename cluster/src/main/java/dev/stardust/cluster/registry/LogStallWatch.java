@@ -74,7 +74,10 @@ final class LogStallWatch {
                     "this host's disk has stalled on the cluster state log: transferring the leadership to {}",
                     heir == null ? "another voter" : heir);
         } catch (IOException e) {
-            LOG.warn("this host's disk has stalled on the cluster state log, and the leadership cannot be" + " transferred", e);
+            LOG.warn(
+                    "this host's disk has stalled on the cluster state log, and the leadership cannot be"
+                            + " transferred",
+                    e);
         }
     }
 }

@@ -64,7 +64,12 @@ final class RaftCaller {
      * when a read succeeds.
      */
     CompletableFuture<?> heard(long deadlineMs) {
-        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, "waiting for contact with the cluster", true)
+        return new Call(
+                        RaftClientRequest.readRequestType(),
+                        new byte[0],
+                        deadlineMs,
+                        "waiting for contact with the cluster",
+                        true)
                 .start();
     }
 
@@ -147,7 +152,10 @@ final class RaftCaller {
             long leftNs = deadlineNs - now;
             if (leftNs <= 0) {
                 answer.completeExceptionally(new RegistryException(
-                        what + ": outcome unknown, because no majority of the cluster's voters responded within " + deadlineMs + " ms. Start the nodes that are down, or see 'stardust cluster recover' if they are" + " permanently lost",
+                        what + ": outcome unknown, because no majority of the cluster's voters responded within "
+                                + deadlineMs
+                                + " ms. Start the nodes that are down, or see 'stardust cluster recover' if they are"
+                                + " permanently lost",
                         last));
                 return;
             }

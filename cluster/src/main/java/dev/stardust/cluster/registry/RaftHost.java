@@ -103,7 +103,8 @@ final class RaftHost {
             }
             Throwable cause = JavaUtils.unwrapCompletionException(e);
             throw new IOException(
-                    "cannot start the cluster state server " + settings.peerId() + " at " + settings.address() + ": " + cause.getMessage(),
+                    "cannot start the cluster state server " + settings.peerId() + " at " + settings.address() + ": "
+                            + cause.getMessage(),
                     cause);
         }
     }
@@ -343,7 +344,8 @@ final class RaftHost {
         long beganNs = System.nanoTime();
         while (state.get() != LifeCycle.State.CLOSED) {
             if (System.nanoTime() - beganNs > TimeUnit.MILLISECONDS.toNanos(LONGEST_CLOSE_MS)) {
-                throw new IOException("the cluster state server of " + settings.peerId() + " did not stop in time: it is still " + state.get());
+                throw new IOException("the cluster state server of " + settings.peerId()
+                        + " did not stop in time: it is still " + state.get());
             }
             LockSupport.parkNanos(CLOSE_POLL_NS);
         }

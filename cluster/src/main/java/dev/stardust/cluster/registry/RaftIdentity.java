@@ -46,16 +46,18 @@ final class RaftIdentity {
         if (Files.exists(file)) {
             boolean started = identity.check(Files.readAllBytes(file));
             if ((started || settings.expectExisting()) && !log) {
-                throw new IOException(
-                        "cluster state directory " + dir + " has lost the log of peer " + settings.peerId() + ". " + replace());
+                throw new IOException("cluster state directory " + dir + " has lost the log of peer "
+                        + settings.peerId() + ". " + replace());
             }
             return identity;
         }
         if (settings.expectExisting()) {
-            throw new IOException("cluster state directory " + dir + " of peer " + settings.peerId() + " is missing or was wiped, but this peer has voted before. " + replace());
+            throw new IOException("cluster state directory " + dir + " of peer " + settings.peerId()
+                    + " is missing or was wiped, but this peer has voted before. " + replace());
         }
         if (log) {
-            throw new IOException("cluster state directory " + dir + " holds a log but no " + FILE_NAME + " file: it was copied or damaged. " + replace());
+            throw new IOException("cluster state directory " + dir + " holds a log but no " + FILE_NAME
+                    + " file: it was copied or damaged. " + replace());
         }
         Files.createDirectories(dir);
         identity.write(false);
@@ -68,7 +70,8 @@ final class RaftIdentity {
     }
 
     private static String replace() {
-        return "This peer must not vote again: start the node with a new data directory, and join it to" + " the cluster";
+        return "This peer must not vote again: start the node with a new data directory, and join it to"
+                + " the cluster";
     }
 
     /**
@@ -87,7 +90,8 @@ final class RaftIdentity {
             }
             int version = in.readInt();
             if (version != VERSION) {
-                throw new IOException("the file has version " + version + ", but this node supports version " + VERSION + ": upgrade this node");
+                throw new IOException("the file has version " + version + ", but this node supports version " + VERSION
+                        + ": upgrade this node");
             }
             if (ByteBuffer.wrap(bytes).getInt(bytes.length - Integer.BYTES)
                     != crc(bytes, bytes.length - Integer.BYTES)) {

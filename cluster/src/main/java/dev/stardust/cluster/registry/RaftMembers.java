@@ -127,7 +127,8 @@ final class RaftMembers {
         Exception last = null;
         while (System.nanoTime() - deadlineNs < 0) {
             try {
-                RaftConfiguration conf = host.configuration().orElseThrow(() -> new IOException("the Raft server has not started"));
+                RaftConfiguration conf =
+                        host.configuration().orElseThrow(() -> new IOException("the Raft server has not started"));
                 Membership now = Membership.of(conf);
                 Membership next = wanted.apply(now);
                 if (next.equals(now) && conf.getPreviousPeers().isEmpty()) {

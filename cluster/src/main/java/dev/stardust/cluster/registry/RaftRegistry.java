@@ -220,8 +220,8 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
         while (!isAdded()) {
             if (System.nanoTime() - deadlineNs >= 0) {
-                throw new RegistryException(
-                        "peer " + settings.peerId() + " received no confirmation within " + timeoutMs + " ms that it was added to the cluster");
+                throw new RegistryException("peer " + settings.peerId() + " received no confirmation within "
+                        + timeoutMs + " ms that it was added to the cluster");
             }
             Thread.sleep(ADDED_POLL_MS);
         }

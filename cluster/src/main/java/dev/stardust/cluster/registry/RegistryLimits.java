@@ -107,7 +107,8 @@ final class RegistryLimits {
 
     private static void count(String what, int n) {
         if (n > MAX_PARTS) {
-            throw new IllegalArgumentException("a transaction has " + n + " " + what + ", but the limit is " + MAX_PARTS);
+            throw new IllegalArgumentException(
+                    "a transaction has " + n + " " + what + ", but the limit is " + MAX_PARTS);
         }
     }
 

@@ -105,7 +105,8 @@ final class RegistrySnapshot {
         }
         int version = in.readInt();
         if (version != VERSION) {
-            throw new IOException("the file has version " + version + ", but this node supports version " + VERSION + ": upgrade this node");
+            throw new IOException("the file has version " + version + ", but this node supports version " + VERSION
+                    + ": upgrade this node");
         }
         long term = in.readLong();
         long index = in.readLong();

@@ -129,7 +129,8 @@ public final class RegistryState {
      */
     public Applied apply(long term, long index, Txn txn) {
         if (index <= this.index) {
-            throw new IllegalStateException("log entry " + index + " is out of order: entry " + this.index + " was already applied");
+            throw new IllegalStateException(
+                    "log entry " + index + " is out of order: entry " + this.index + " was already applied");
         }
         TxnResult before = results.get(txn.requestId());
         if (before != null) {

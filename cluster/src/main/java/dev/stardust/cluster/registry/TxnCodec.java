@@ -49,7 +49,8 @@ final class TxnCodec {
             throw new UncheckedIOException(e);
         }
         if (bytes.size() > RegistryLimits.MAX_TXN_BYTES) {
-            throw new IllegalArgumentException("transaction " + txn.requestId() + " has " + bytes.size() + " bytes, but the limit is " + RegistryLimits.MAX_TXN_BYTES);
+            throw new IllegalArgumentException("transaction " + txn.requestId() + " has " + bytes.size()
+                    + " bytes, but the limit is " + RegistryLimits.MAX_TXN_BYTES);
         }
         return bytes.toByteArray();
     }
@@ -190,8 +191,8 @@ final class TxnCodec {
     private static void version(DataInputStream in, String what) throws IOException {
         int version = in.readUnsignedByte();
         if (version != VERSION) {
-            throw new IOException(
-                    "the " + what + " has version " + version + ", but this node supports version " + VERSION + ": upgrade this node");
+            throw new IOException("the " + what + " has version " + version + ", but this node supports version "
+                    + VERSION + ": upgrade this node");
         }
     }
 

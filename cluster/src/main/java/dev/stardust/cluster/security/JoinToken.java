@@ -56,11 +56,15 @@ public record JoinToken(long untilS, String authority, String proof) {
     public void require(Authority by, Instant now) {
         byte[] right = of(by, Instant.ofEpochSecond(untilS)).text().getBytes(StandardCharsets.US_ASCII);
         if (!MessageDigest.isEqual(right, text().getBytes(StandardCharsets.US_ASCII))) {
-            throw new ClusterException(ErrorCode.REFUSED, "the join token does not belong to this cluster: run 'stardust cluster token' on a member" + " of this cluster to get one");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the join token does not belong to this cluster: run 'stardust cluster token' on a member"
+                            + " of this cluster to get one");
         }
         if (now.getEpochSecond() >= untilS) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, "the join token has expired: run 'stardust cluster token' on a cluster member to get a new one");
+                    ErrorCode.REFUSED,
+                    "the join token has expired: run 'stardust cluster token' on a cluster member to get a new one");
         }
     }
 

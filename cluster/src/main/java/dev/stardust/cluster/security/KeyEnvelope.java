@@ -52,7 +52,8 @@ public final class KeyEnvelope {
         byte[] plain = new byte[Math.max(0, sealed.length - FrameSeal.EXTRA_BYTES)];
         if (parts.length != 2
                 || !sharedWith(parts[0], parts[0] + offer()).open(KIND, 0, sealed, sealed.length, plain)) {
-            throw new IOException("cannot decrypt the CA key: it was encrypted for another node, or altered in transit");
+            throw new IOException(
+                    "cannot decrypt the CA key: it was encrypted for another node, or altered in transit");
         }
         return Authority.parse(new String(plain, StandardCharsets.US_ASCII));
     }

@@ -117,7 +117,8 @@ public final class Trust {
                 in(Stream.of(chain)
                                 .filter(isAuthority)
                                 .findFirst()
-                                .orElseThrow(() -> new CertificateException("the node belongs to a different cluster than the join token")))
+                                .orElseThrow(() -> new CertificateException(
+                                        "the node belongs to a different cluster than the join token")))
                         .checkServerTrusted(chain, type);
             }
 

@@ -121,7 +121,10 @@ final class BatchingSender extends SendChannelEndpoint {
     private int sendRefused(ByteBuffer datagram, IOException refusal) {
         int sent = sendOne(datagram);
         if (sent > 0) {
-            LOG.info("UDP batching to {} is off, so datagrams are sent one by one: {}", connectAddress, refusal.getMessage());
+            LOG.info(
+                    "UDP batching to {} is off, so datagrams are sent one by one: {}",
+                    connectAddress,
+                    refusal.getMessage());
             cuts = false;
         }
         return sent;

@@ -93,7 +93,8 @@ public final class StreamReceiver implements AutoCloseable {
             return 0;
         }
         if (subscription.isClosed()) {
-            throw fail(new StreamException(Reason.CLOSED, session + " was closed on this host, or its media driver has stopped"));
+            throw fail(new StreamException(
+                    Reason.CLOSED, session + " was closed on this host, or its media driver has stopped"));
         }
         boolean goneBefore = imageGone;
         handler = to;
@@ -172,7 +173,8 @@ public final class StreamReceiver implements AutoCloseable {
         StreamReceipt received = tally.receipt();
         if (!sent.equals(received)) {
             throw new StreamException(
-                    Reason.CORRUPT, session + " is corrupt: the sender counted " + sent + ", but the receiver counted " + received);
+                    Reason.CORRUPT,
+                    session + " is corrupt: the sender counted " + sent + ", but the receiver counted " + received);
         }
         end = received;
     }

@@ -251,14 +251,16 @@ public final class StreamSender implements AutoCloseable {
             throw closed();
         }
         if (position == Publication.MAX_POSITION_EXCEEDED) {
-            throw new StreamException(Reason.CLOSED, session + " has reached the maximum length of a stream: open a new one");
+            throw new StreamException(
+                    Reason.CLOSED, session + " has reached the maximum length of a stream: open a new one");
         }
         connectedOnce = true;
         return false;
     }
 
     private StreamException closed() {
-        return new StreamException(Reason.CLOSED, session + " was closed on this host, or its media driver has stopped");
+        return new StreamException(
+                Reason.CLOSED, session + " was closed on this host, or its media driver has stopped");
     }
 
     /** Copies from a buffer; reused, so that sending allocates nothing. */

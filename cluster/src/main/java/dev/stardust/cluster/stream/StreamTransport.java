@@ -68,7 +68,9 @@ public final class StreamTransport implements AutoCloseable {
     private Aeron client(Path aeronFolder) {
         if (!Files.isDirectory(aeronFolder)) {
             throw new StreamException(
-                    Reason.DRIVER, "no media driver in " + aeronFolder + ": check that the node is running and that this process can read the directory");
+                    Reason.DRIVER,
+                    "no media driver in " + aeronFolder
+                            + ": check that the node is running and that this process can read the directory");
         }
         try {
             return Aeron.connect(new Aeron.Context()
@@ -152,7 +154,9 @@ public final class StreamTransport implements AutoCloseable {
                     channel, session.streamId(), receiver::onAvailable, receiver::onUnavailable)));
         } catch (AeronException | IllegalStateException e) {
             throw new StreamException(
-                    Reason.DRIVER, "cannot receive on UDP " + endpoint + ": check whether another program is using the port", e);
+                    Reason.DRIVER,
+                    "cannot receive on UDP " + endpoint + ": check whether another program is using the port",
+                    e);
         }
         return receiver;
     }

@@ -257,7 +257,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private static Answer underWay(String vm) {
-        return new Answer(ErrorCode.CONFLICT, "VM " + vm + " is already being migrated: wait for that migration to finish");
+        return new Answer(
+                ErrorCode.CONFLICT, "VM " + vm + " is already being migrated: wait for that migration to finish");
     }
 
     private Behavior<Command> onGetProgress(GetProgress m) {
@@ -298,7 +299,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             case NEW_TARGET -> begin(MigrationTargetCore.answering(message, limits), attempt.vm(), attempt.id(), false);
             case RECOVER_TARGET ->
                 begin(MigrationTargetCore.recover(attempt, limits), attempt.vm(), attempt.id(), false);
-            case DROP -> getContext().getLog().debug("dropped a '{}' message that belongs to no running migration", wire.kind());
+            case DROP ->
+                getContext().getLog().debug("dropped a '{}' message that belongs to no running migration", wire.kind());
         }
         return this;
     }
@@ -388,7 +390,9 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> begin(MigrationCore core, String vm, String attempt, boolean source) {
         Run run = new Run(core, vm, attempt, source);
         runs.put(vm, run);
-        getContext().getLog().info("VM {}: this host is the {} of migration {}", vm, source ? "source" : "target", attempt);
+        getContext()
+                .getLog()
+                .info("VM {}: this host is the {} of migration {}", vm, source ? "source" : "target", attempt);
         return feed(run, new Event.Start());
     }
 

@@ -135,7 +135,10 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                             indexes.of(vm.name(), List.of(copy));
                         }
                     } catch (IOException e) {
-                        LOG.info("cannot index the cached memory of VM {}; will retry when the VM returns: {}", vm.name(), e.toString());
+                        LOG.info(
+                                "cannot index the cached memory of VM {}; will retry when the VM returns: {}",
+                                vm.name(),
+                                e.toString());
                     }
                 }));
     }
@@ -201,7 +204,10 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     }
 
     private static void sparesNothing(String vm, Throwable why) {
-        LOG.info("VM {}: cannot reuse pages that the target already has, so all pages are sent: {}", vm, Causes.text(why));
+        LOG.info(
+                "VM {}: cannot reuse pages that the target already has, so all pages are sent: {}",
+                vm,
+                Causes.text(why));
     }
 
     private static void delete(Path folder) {

@@ -56,7 +56,8 @@ final class SourceDriver {
                 .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), HostCopies.QUICK)
                 .exceptionally(failure -> {
                     throw new IllegalStateException(
-                            "cannot limit the bandwidth: the VM's worker does not support it. If an older Stardust" + " started the VM, restart the VM and try again",
+                            "cannot limit the bandwidth: the VM's worker does not support it. If an older Stardust"
+                                    + " started the VM, restart the VM and try again",
                             failure);
                 });
     }
@@ -76,7 +77,8 @@ final class SourceDriver {
                 : machine.request(MigrationOps.SEALS, Map.of(), HostCopies.QUICK)
                         .exceptionally(failure -> {
                             throw new IllegalStateException(
-                                    "cannot encrypt the migration: the VM's worker does not support it. If an older Stardust" + " started the VM, restart the VM and try again",
+                                    "cannot encrypt the migration: the VM's worker does not support it. If an older Stardust"
+                                            + " started the VM, restart the VM and try again",
                                     failure);
                         });
         CompletionStage<?> started = able.thenCompose(
@@ -96,7 +98,8 @@ final class SourceDriver {
         return copies.workers
                 .machine(vm)
                 .filter(m -> m.epoch() == epoch)
-                .orElseThrow(() -> new IllegalStateException("VM " + vm + " is not running on this host (expected placement epoch " + epoch + ")"));
+                .orElseThrow(() -> new IllegalStateException(
+                        "VM " + vm + " is not running on this host (expected placement epoch " + epoch + ")"));
     }
 
     private static RuntimeException unslowed(Throwable failure, WorkerCommand.Round round) {
@@ -104,7 +107,8 @@ final class SourceDriver {
                 Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.BAD_REQUEST;
         return round.slowing() != null && unknown
                 ? new IllegalStateException(
-                        "not converging: the guest writes to memory too fast, and its worker cannot throttle it" + " because an older Stardust started the VM. Raise --max-downtime, or restart the VM",
+                        "not converging: the guest writes to memory too fast, and its worker cannot throttle it"
+                                + " because an older Stardust started the VM. Raise --max-downtime, or restart the VM",
                         failure)
                 : new CompletionException(Causes.of(failure));
     }
@@ -153,7 +157,9 @@ final class SourceDriver {
                         .map(back -> copies.vmHost
                                 .save(back)
                                 .thenCompose(saved -> copies.stepIfApplies(
-                                        back.name(), new VmEvent.MachineFailed("it stopped running during the migration"), back)))
+                                        back.name(),
+                                        new VmEvent.MachineFailed("it stopped running during the migration"),
+                                        back)))
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .thenApply(done -> new WorkerResult.Ok());
     }

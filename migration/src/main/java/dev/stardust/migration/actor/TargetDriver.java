@@ -134,7 +134,8 @@ final class TargetDriver {
         Attempt attempt = command.attempt();
         RemoteMachine machine = copies.workers
                 .machine(attempt.vm())
-                .orElseThrow(() -> new IllegalStateException("the incoming copy of VM " + attempt.vm() + " no longer exists"));
+                .orElseThrow(() ->
+                        new IllegalStateException("the incoming copy of VM " + attempt.vm() + " no longer exists"));
         return copies.lookup(attempt.vm())
                 .thenCompose(record -> {
                     VmRecord now = record.orElseThrow(

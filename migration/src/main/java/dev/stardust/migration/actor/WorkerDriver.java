@@ -29,7 +29,8 @@ public interface WorkerDriver {
 
     /** Limits the bandwidth of an outgoing migration's rounds. */
     default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
-        return CompletableFuture.failedStage(new UnsupportedOperationException("this host cannot limit the migration bandwidth"));
+        return CompletableFuture.failedStage(
+                new UnsupportedOperationException("this host cannot limit the migration bandwidth"));
     }
 
     /**

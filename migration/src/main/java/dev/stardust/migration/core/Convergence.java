@@ -81,7 +81,11 @@ public final class Convergence {
         return new Decision(
                 Step.GIVE_UP,
                 estimateMs,
-                "not converging: " + spent + (steps > STEPS.size() ? ", even with the guest throttled," : "") + " and the guest would be paused for about " + estimateMs + " ms, more than the limit of " + limits.downtimeLimitMs() + " ms. Raise --max-downtime (or --downtime-limit-ms of the source node), or lower the" + " guest's write rate");
+                "not converging: " + spent + (steps > STEPS.size() ? ", even with the guest throttled," : "")
+                        + " and the guest would be paused for about " + estimateMs + " ms, more than the limit of "
+                        + limits.downtimeLimitMs()
+                        + " ms. Raise --max-downtime (or --downtime-limit-ms of the source node), or lower the"
+                        + " guest's write rate");
     }
 
     /** Whether one more short round would probably halve a pause that is still noticeable. */

@@ -96,7 +96,8 @@ public final class MigrationSourceCore extends SourceEnding {
                     placementRevision = revision;
                     read(MigrationRecord.key(vm()), trusting);
                 } else {
-                    notOpened("VM " + vm() + " is no longer assigned to the source host (expected placement epoch " + attempt.epoch() + ")");
+                    notOpened("VM " + vm() + " is no longer assigned to the source host (expected placement epoch "
+                            + attempt.epoch() + ")");
                 }
             }
             case TAKING_BACK -> {
@@ -191,7 +192,8 @@ public final class MigrationSourceCore extends SourceEnding {
         // Do not replace even a crashed node's attempt: its guest may have been handed over, and only its recovery can
         // find that out.
         if (previous.state() == MigrationRecord.State.OPEN) {
-            notOpened("VM " + vm() + " is already being migrated from " + previous.attempt().source());
+            notOpened("VM " + vm() + " is already being migrated from "
+                    + previous.attempt().source());
         } else {
             propose(Purpose.OPEN, MigrationTxns.open(attempt, placementRevision, OptionalLong.of(revision)));
         }
@@ -255,7 +257,9 @@ public final class MigrationSourceCore extends SourceEnding {
                 worker(new Withdraw(attempt));
             }
             case YES -> {
-                enter(MigrationPhase.COMMITTING, "the guest may be running on the target; waiting for the target's response");
+                enter(
+                        MigrationPhase.COMMITTING,
+                        "the guest may be running on the target; waiting for the target's response");
                 poll();
             }
         }
@@ -432,13 +436,15 @@ public final class MigrationSourceCore extends SourceEnding {
                     setTimer(BEAT_TIMER, limits.beatMs());
                 }
             }
-            case SILENT_TIMER -> abort("target host " + attempt.target() + " did not respond for " + limits.peerSilentMs() + " ms");
+            case SILENT_TIMER ->
+                abort("target host " + attempt.target() + " did not respond for " + limits.peerSilentMs() + " ms");
             case TOTAL_TIMER -> abort("the migration timed out after " + limits.totalTimeoutMs() + " ms");
             case FINAL_TIMER -> {
                 if (pausingOrFinal()) {
                     abort("the last pages were not sent within " + limits.finalTimeoutMs() + " ms");
                 } else if (phase() == MigrationPhase.COMMITTING) {
-                    abort("the target did not commit the migration within " + limits.commitTimeoutMs() + " ms of the last page");
+                    abort("the target did not commit the migration within " + limits.commitTimeoutMs()
+                            + " ms of the last page");
                 }
             }
             case POLL_TIMER -> {

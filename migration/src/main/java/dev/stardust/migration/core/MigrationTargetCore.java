@@ -152,7 +152,8 @@ public final class MigrationTargetCore extends MigrationCore {
             } else if (glanced()) {
                 readPlacement();
             } else {
-                refuse("VM " + attempt.vm() + " is no longer assigned to " + attempt.source() + " (expected placement epoch " + attempt.epoch() + ")");
+                refuse("VM " + attempt.vm() + " is no longer assigned to " + attempt.source()
+                        + " (expected placement epoch " + attempt.epoch() + ")");
             }
         } else if (atSource && ahead) {
             placementRevision = revision;
@@ -409,7 +410,8 @@ public final class MigrationTargetCore extends MigrationCore {
                 setTimer(BEAT_TIMER, limits.beatMs());
             }
             case RESUME_TIMER -> inspect();
-            case SILENT_TIMER -> abort("source host " + attempt.source() + " did not respond for " + limits.peerSilentMs() + " ms");
+            case SILENT_TIMER ->
+                abort("source host " + attempt.source() + " did not respond for " + limits.peerSilentMs() + " ms");
             default -> throw new IllegalArgumentException("unknown timer " + name);
         }
     }

@@ -139,7 +139,9 @@ abstract sealed class SourceEnding extends MigrationCore permits MigrationSource
 
     final void targetLost(PeerMessage.Gone gone) {
         if (gone.started()) {
-            discard(Outcome.LOST, "target host " + attempt.target() + " lost the guest after starting it: " + gone.reason());
+            discard(
+                    Outcome.LOST,
+                    "target host " + attempt.target() + " lost the guest after starting it: " + gone.reason());
         } else if (!lostReason.isEmpty()) {
             discard(Outcome.LOST, lostReason + ", and " + attempt.target() + " lost its copy: " + gone.reason());
         } else {

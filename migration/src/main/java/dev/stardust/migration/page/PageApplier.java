@@ -69,7 +69,8 @@ public final class PageApplier implements AutoCloseable {
      */
     public PageApplier(PageRange memory, PageRange base, long[] diskBlocks, PageStreamTarget disks) {
         if (base != null && base.pages() != memory.pages()) {
-            throw new IllegalArgumentException("the base has " + base.pages() + " pages, but the memory has " + memory.pages());
+            throw new IllegalArgumentException(
+                    "the base has " + base.pages() + " pages, but the memory has " + memory.pages());
         }
         this.memory = memory;
         sources.add(memory);
@@ -238,7 +239,8 @@ public final class PageApplier implements AutoCloseable {
                             "page frame entry " + i + ": blocks " + first + "+" + run + " outside of disk " + disk);
                 }
             } else if (first + run > memory.pages() || frame.disk(i) >= (kind == KIND_SAME_AS ? sources.size() : 1)) {
-                throw new PageFrameException("page frame entry " + i + ": pages " + first + "+" + run + " outside of memory");
+                throw new PageFrameException(
+                        "page frame entry " + i + ": pages " + first + "+" + run + " outside of memory");
             }
             if (kind == KIND_SAME_AS ? source + run > sources.get(frame.disk(i)).pages() : source != 0) {
                 throw new PageFrameException("page frame entry " + i + ": invalid source pages " + source + "+" + run);
@@ -279,7 +281,8 @@ public final class PageApplier implements AutoCloseable {
             throw new PageFrameException("page frame data is not valid zstd: " + e.getMessage());
         }
         if (inflatedLength != length) {
-            throw new PageFrameException("page frame data decompresses to " + inflatedLength + " bytes instead of " + length);
+            throw new PageFrameException(
+                    "page frame data decompresses to " + inflatedLength + " bytes instead of " + length);
         }
     }
 
@@ -291,12 +294,14 @@ public final class PageApplier implements AutoCloseable {
             throw new PageFrameException("malformed end-of-round frame");
         }
         if (buffer.getInt(HEADER_LENGTH, LE) != round + 1) {
-            throw new PageFrameException(
-                    "received the end of round " + buffer.getInt(HEADER_LENGTH, LE) + " instead of round " + (round + 1));
+            throw new PageFrameException("received the end of round " + buffer.getInt(HEADER_LENGTH, LE)
+                    + " instead of round " + (round + 1));
         }
         for (int kind = KIND_DATA; kind <= KIND_BLOCK; kind++) {
             if (buffer.getLong(HEADER_LENGTH + 8 * kind, LE) != told[kind]) {
-                throw new PageFrameException("page counts of round " + (round + 1) + " do not match: received " + told[kind] + " of kind " + kind + ", but the source sent " + buffer.getLong(HEADER_LENGTH + 8 * kind, LE));
+                throw new PageFrameException(
+                        "page counts of round " + (round + 1) + " do not match: received " + told[kind] + " of kind "
+                                + kind + ", but the source sent " + buffer.getLong(HEADER_LENGTH + 8 * kind, LE));
             }
             told[kind] = 0;
         }

@@ -119,7 +119,8 @@ public final class PageEncoder implements AutoCloseable {
             int maxFrameBytes,
             FrameSink sink) {
         if (base != null && base.pages() != memory.pages()) {
-            throw new IllegalArgumentException("the base has " + base.pages() + " pages, but the memory has " + memory.pages());
+            throw new IllegalArgumentException(
+                    "the base has " + base.pages() + " pages, but the memory has " + memory.pages());
         }
         if (maxFrameBytes < MIN_FRAME_BYTES) {
             throw new IllegalArgumentException(

@@ -166,7 +166,8 @@ final class PageFrameFlyweight {
             throw new PageFrameException("not a page frame: wrong magic");
         }
         if (buffer.getByte(VERSION_OFFSET) != VERSION) {
-            throw new PageFrameException("page frame has version " + buffer.getByte(VERSION_OFFSET) + ", but this node supports version " + VERSION + ": upgrade the older node");
+            throw new PageFrameException("page frame has version " + buffer.getByte(VERSION_OFFSET)
+                    + ", but this node supports version " + VERSION + ": upgrade the older node");
         }
         if (buffer.getInt(CRC_OFFSET, LE) != checksum(length)) {
             throw new PageFrameException("page frame damaged: wrong checksum");
@@ -182,10 +183,12 @@ final class PageFrameFlyweight {
                     "page frame of " + length + " bytes claims " + entries + " entries and " + data + " bytes of data");
         }
         if (raw < 0 || raw > MAX_DATA_LENGTH || (flags() & ~(FLAG_ZSTD | FLAG_LINES)) != 0) {
-            throw new PageFrameException("page frame has invalid flags (" + flags() + ") or an invalid data length (" + raw + " bytes)");
+            throw new PageFrameException(
+                    "page frame has invalid flags (" + flags() + ") or an invalid data length (" + raw + " bytes)");
         }
         if ((flags() & FLAG_ZSTD) == 0 && raw != data) {
-            throw new PageFrameException("uncompressed page frame has two different data lengths: " + data + " and " + raw);
+            throw new PageFrameException(
+                    "uncompressed page frame has two different data lengths: " + data + " and " + raw);
         }
         if (type() != TYPE_PAGES && (entries != 0 || flags() != 0)) {
             throw new PageFrameException("a frame of type " + type() + " must not have entries or flags");

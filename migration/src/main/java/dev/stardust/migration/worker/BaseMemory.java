@@ -30,7 +30,8 @@ final class BaseMemory implements AutoCloseable {
         }
         long bytes = (long) memory.pages() * MappedMemory.PAGE_SIZE;
         if (Files.size(Path.of(path)) != bytes) {
-            throw new IOException("the size of base " + path + " differs from the VM's memory size of " + bytes + " bytes");
+            throw new IOException(
+                    "the size of base " + path + " differs from the VM's memory size of " + bytes + " bytes");
         }
         return map(path);
     }

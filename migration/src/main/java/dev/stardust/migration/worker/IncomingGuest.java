@@ -114,7 +114,9 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
 
     private void beginAsLeft() {
         if (leftCopy < 0) {
-            throw new PageFrameException("the source asked to start from cached memory that the target does not offer, or no longer" + " offers");
+            throw new PageFrameException(
+                    "the source asked to start from cached memory that the target does not offer, or no longer"
+                            + " offers");
         }
         machine.beginAs(leftCopy);
         leftCopy = -1;

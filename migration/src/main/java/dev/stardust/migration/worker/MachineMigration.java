@@ -75,7 +75,8 @@ final class MachineMigration {
         } else if (!receiving.isUnused()) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
-                    "VM " + vm.name() + " has already received migration data: destroy its machine and create a new one");
+                    "VM " + vm.name()
+                            + " has already received migration data: destroy its machine and create a new one");
         }
         return receiving.opened();
     }

@@ -164,7 +164,10 @@ final class SendSession {
                     encoder.targetKnows(known, hasher);
                 }
             } catch (IOException e) {
-                LOG.info("VM {}: cannot reuse pages that the target already has, so all pages are sent: {}", vm.name(), e.getMessage());
+                LOG.info(
+                        "VM {}: cannot reuse pages that the target already has, so all pages are sent: {}",
+                        vm.name(),
+                        e.getMessage());
             }
             return null;
         });

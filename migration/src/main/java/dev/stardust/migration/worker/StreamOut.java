@@ -73,7 +73,8 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             pause(
                     deadlineNs,
                     Reason.NOT_CONNECTED,
-                    () -> "the target did not respond on " + sender.session() + " within " + CONNECT_MS + " ms: check that its UDP port is reachable from the source host");
+                    () -> "the target did not respond on " + sender.session() + " within " + CONNECT_MS
+                            + " ms: check that its UDP port is reachable from the source host");
         }
     }
 

@@ -33,8 +33,8 @@ final class TargetLog implements AutoCloseable {
      */
     void append(long offset, DirectBuffer buffer, int at, int bytes) throws IOException {
         if (offset != length || bytes <= 0 || bytes > StreamKind.MAX_LOG_BYTES || bytes > MAX_BYTES - length) {
-            throw new IllegalArgumentException(
-                    "invalid piece of the serial log: " + bytes + " bytes at offset " + offset + ", after " + length + " bytes received");
+            throw new IllegalArgumentException("invalid piece of the serial log: " + bytes + " bytes at offset "
+                    + offset + ", after " + length + " bytes received");
         }
         piece.clear();
         buffer.getBytes(at, piece, bytes);

@@ -114,7 +114,8 @@ public record Balance(HostDesk hosts) {
             if (sources.contains(guess.host()) && !choice.spared().contains(name) && asked.size() < MOST_MEASURED) {
                 VmEntry vm = picture.vms().get(name);
                 fixedBy(picture, vm)
-                        .or(() -> Optional.of("another VM is configured to run on the same host as this one").filter(why -> wantedBeside.contains(name)))
+                        .or(() -> Optional.of("another VM is configured to run on the same host as this one")
+                                .filter(why -> wantedBeside.contains(name)))
                         .ifPresentOrElse(
                                 why -> staying.put(name, why),
                                 () -> asked.add(measure(picture, vm, guess.host(), choice)
@@ -143,7 +144,10 @@ public record Balance(HostDesk hosts) {
                 throw stays("it publishes ports on its host");
             }
             return hosts.<DeviceReports>ask(
-                            host, LOOK_TIMEOUT, "measuring the memory use of VM " + name, told -> new GuestRequest.LookAtDevices(name, told))
+                            host,
+                            LOOK_TIMEOUT,
+                            "measuring the memory use of VM " + name,
+                            told -> new GuestRequest.LookAtDevices(name, told))
                     .thenApply(devices -> {
                         if (!nat.isEmpty() && !devices.hasNoConnections()) {
                             throw stays("it may have network connections that a migration would break");

@@ -212,7 +212,9 @@ final class Deployment {
             String why = steps.firstFailure();
             return write("halting an update", picture -> rollout.halt(picture, why));
         }
-        return rollout.isStored() ? write("finishing a deploy", rollout::finish) : CompletableFuture.completedStage(null);
+        return rollout.isStored()
+                ? write("finishing a deploy", rollout::finish)
+                : CompletableFuture.completedStage(null);
     }
 
     private synchronized void end() {
@@ -392,7 +394,8 @@ final class Deployment {
          */
         private CompletionStage<VmReply> notResized(VmReply failed) {
             CompletionStage<Void> kept = write(
-                    "recording the disks of VM " + step.vm(), picture -> rollout.keepDisks(picture, step, failed.disks()));
+                    "recording the disks of VM " + step.vm(),
+                    picture -> rollout.keepDisks(picture, step, failed.disks()));
             if (!back
                     && rollout.update() != null
                     && rollout.update().rollback()
@@ -443,8 +446,8 @@ final class Deployment {
     private CompletionStage<VmReply> ask(
             Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placements().getOrDefault(step.vm(), step.place()).host();
-        CompletableFuture<VmReply> reply =
-                hosts.ask(host, startTimeout, "starting VM " + step.vm(), message).toCompletableFuture();
+        CompletableFuture<VmReply> reply = hosts.ask(host, startTimeout, "starting VM " + step.vm(), message)
+                .toCompletableFuture();
         failWithHost(picture, host, reply);
         return reply;
     }
@@ -515,7 +518,9 @@ final class Deployment {
             return CompletableFuture.completedFuture(VmReply.failed(
                     step.vm(),
                     ErrorCode.REFUSED,
-                    "its host " + picture.hostName(place.host()) + " " + state.words() + ". Start the node on that host, or discard the VM with 'stardust rm --force " + step.vm() + "' and deploy again"));
+                    "its host " + picture.hostName(place.host()) + " " + state.words()
+                            + ". Start the node on that host, or discard the VM with 'stardust rm --force " + step.vm()
+                            + "' and deploy again"));
         });
     }
 
@@ -573,7 +578,9 @@ final class Deployment {
 
     private synchronized void endUndone(Throwable failure) {
         if (failure != null) {
-            LOG.warn("cannot remove the VMs or volumes of a failed deploy from the cluster state: {}", Causes.text(failure));
+            LOG.warn(
+                    "cannot remove the VMs or volumes of a failed deploy from the cluster state: {}",
+                    Causes.text(failure));
         }
         steps.undone(failure == null);
         progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.news()));

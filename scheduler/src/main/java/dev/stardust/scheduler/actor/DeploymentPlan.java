@@ -140,7 +140,8 @@ public final class DeploymentPlan {
         if (options.plan() != null && !options.plan().equals(plan.id())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "plan " + options.plan() + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
+                    "plan " + options.plan()
+                            + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
         }
         return plan;
     }
@@ -160,7 +161,10 @@ public final class DeploymentPlan {
                     || (quota.memoryMib() > 0 && mib > Math.max(quota.memoryMib(), memoryMib(had)))) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "deployment " + deployment + " would exceed its quota: it would have " + steps.size() + " VMs with " + mib + " MiB of memory, including stopped VMs. See 'stardust deployment quota " + deployment + "'");
+                        "deployment " + deployment + " would exceed its quota: it would have " + steps.size()
+                                + " VMs with " + mib
+                                + " MiB of memory, including stopped VMs. See 'stardust deployment quota " + deployment
+                                + "'");
             }
         });
     }

@@ -283,10 +283,13 @@ final class DeploymentSteps {
 
     private String keptWords() {
         if (!notRolledBack.isEmpty()) {
-            return "\nthe rollback is incomplete: " + notRolledBack.size() + " of " + changed.size() + " changed VMs could not be started with their previous settings. 'stardust deployment" + " inspect' shows the VMs that are out of date; deploy the earlier file to update them";
+            return "\nthe rollback is incomplete: " + notRolledBack.size() + " of " + changed.size()
+                    + " changed VMs could not be started with their previous settings. 'stardust deployment"
+                    + " inspect' shows the VMs that are out of date; deploy the earlier file to update them";
         }
         if (!changed.isEmpty()) {
-            return "\nthe update was rolled back: " + changed.size() + " changed VMs were started with their previous settings";
+            return "\nthe update was rolled back: " + changed.size()
+                    + " changed VMs were started with their previous settings";
         }
         return steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)
                 ? "\nall new VMs were removed"

@@ -37,6 +37,8 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
     /** Logs the event of a VM that was reassigned to another host. */
     static void logHandOver(EventLog events, Picture picture, FailoverPlan.Step step) {
         events.addForVm(
-                step.vm(), picture.idOf(step.vm()), "reassigned to " + picture.hostName(step.to()) + ": " + step.words());
+                step.vm(),
+                picture.idOf(step.vm()),
+                "reassigned to " + picture.hostName(step.to()) + ": " + step.words());
     }
 }

@@ -42,7 +42,9 @@ final class HealthGate {
         }
         wellSinceMs = view != null && isWell(view) ? Math.min(wellSinceMs, nowMs) : NOT_YET;
         if (wellSinceMs == NOT_YET) {
-            return nowMs < deadlineMs ? Optional.empty() : failed("it did not become healthy within " + update.deadlineS() + " s");
+            return nowMs < deadlineMs
+                    ? Optional.empty()
+                    : failed("it did not become healthy within " + update.deadlineS() + " s");
         }
         return nowMs - wellSinceMs < TimeUnit.SECONDS.toMillis(update.healthyS())
                 ? Optional.empty()

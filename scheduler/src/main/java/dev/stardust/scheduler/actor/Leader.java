@@ -73,7 +73,9 @@ public final class Leader {
             }
             if (tries <= 1) {
                 throw new ClusterException(
-                        ErrorCode.TIMEOUT, "the cluster has no leader: check that a majority of the voters is running, with 'stardust" + " node ls'");
+                        ErrorCode.TIMEOUT,
+                        "the cluster has no leader: check that a majority of the voters is running, with 'stardust"
+                                + " node ls'");
             }
             return Hosts.later(RETRY, () -> ask(what, wish, tries - 1));
         });
@@ -120,13 +122,15 @@ public final class Leader {
                         if (waits) {
                             throw new ClusterException(
                                     ErrorCode.TIMEOUT,
-                                    "the leader went down during the deploy. The next leader will resume the deploy, but has" + " not done so yet: see 'stardust node ls' and 'stardust deployment ls'");
+                                    "the leader went down during the deploy. The next leader will resume the deploy, but has"
+                                            + " not done so yet: see 'stardust node ls' and 'stardust deployment ls'");
                         }
                     }
                     if (failure != null || !progress.known()) {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,
-                                "the leader went down during the deploy: check which VMs are running with 'stardust ps'," + " then deploy again to finish");
+                                "the leader went down during the deploy: check which VMs are running with 'stardust ps',"
+                                        + " then deploy again to finish");
                     }
                     if (progress.ended() && progress.code() != null) {
                         throw new ClusterException(progress.code(), progress.message());

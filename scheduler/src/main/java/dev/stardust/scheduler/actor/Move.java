@@ -64,7 +64,9 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 .orElse(null);
         if (vm == null || target == null) {
             throw new ClusterException(
-                    ErrorCode.NOT_FOUND, "cannot migrate VM " + name + ": the VM or the target host " + attempt.target() + " no longer exists");
+                    ErrorCode.NOT_FOUND,
+                    "cannot migrate VM " + name + ": the VM or the target host " + attempt.target()
+                            + " no longer exists");
         }
         if (picture.goingTo(name).isPresent()
                 || !new Placement(attempt.source(), attempt.epoch())
@@ -78,20 +80,23 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 .or(() -> target.forbidden(Demand.of(picture, vm, "")))
                 .ifPresent(obstacle -> {
                     throw new ClusterException(
-                            ErrorCode.REFUSED, "host " + target.name() + " " + obstacle + ": choose another target host");
+                            ErrorCode.REFUSED,
+                            "host " + target.name() + " " + obstacle + ": choose another target host");
                 });
         int needMib = picture.costMib(vm, target.id());
         if (target.freeMib() < needMib) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + target.name() + " has " + target.freeMib() + " MiB of memory free, but VM " + name + " needs " + needMib + " MiB: choose another target host");
+                    "host " + target.name() + " has " + target.freeMib() + " MiB of memory free, but VM " + name
+                            + " needs " + needMib + " MiB: choose another target host");
         }
         List<Op> book = new ArrayList<>(book(name, new MoveEntry(attempt.id(), attempt.target(), null)));
         book.add(Kind.ARRIVALS.put(
                 name,
                 new ArrivalEntry(
                         attempt.epoch() + 1,
-                        "it was migrated from " + picture.hostName(attempt.source()) + ", " + (why == null ? "at a user's request" : why))));
+                        "it was migrated from " + picture.hostName(attempt.source()) + ", "
+                                + (why == null ? "at a user's request" : why))));
         return new WishPlan(
                 Set.of(name),
                 List.of(),

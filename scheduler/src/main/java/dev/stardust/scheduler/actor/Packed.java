@@ -41,7 +41,8 @@ final class Packed {
         try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             byte[] json = in.readNBytes(MOST_BYTES);
             if (json.length == MOST_BYTES) {
-                throw new IllegalArgumentException("too many VMs for one deployment: split it into several deployments");
+                throw new IllegalArgumentException(
+                        "too many VMs for one deployment: split it into several deployments");
             }
             return List.of(Json.read(new String(json, StandardCharsets.UTF_8), type));
         } catch (IOException e) {

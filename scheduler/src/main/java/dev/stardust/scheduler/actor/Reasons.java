@@ -40,7 +40,9 @@ public record Reasons(Picture picture, String name) {
                 return "it was moved to this host";
             }
             if (vm().host() != null && !vm().host().isEmpty()) {
-                return vm().spec().extras().folders().isEmpty() ? "this host was requested for it" : "its host directories are on this host";
+                return vm().spec().extras().folders().isEmpty()
+                        ? "this host was requested for it"
+                        : "its host directories are on this host";
             }
             List<String> why = new ArrayList<>();
             vm().spec().extras().volumes().forEach(volume -> why.add("could provide its volume " + volume.name()));
@@ -53,8 +55,11 @@ public record Reasons(Picture picture, String name) {
             if (!rules.prefer().isEmpty()) {
                 why.add("matched the most preferred labels " + rules.prefer());
             }
-            String best = rules.with() != null ? "the host of " + rules.with() + ", or else the least loaded," : "the least loaded";
-            return "its host was " + best + " of the hosts that had enough free memory" + why.stream().map(one -> " and " + one).collect(Collectors.joining());
+            String best = rules.with() != null
+                    ? "the host of " + rules.with() + ", or else the least loaded,"
+                    : "the least loaded";
+            return "its host was " + best + " of the hosts that had enough free memory"
+                    + why.stream().map(one -> " and " + one).collect(Collectors.joining());
         });
     }
 
@@ -73,8 +78,7 @@ public record Reasons(Picture picture, String name) {
                 .filter(guard -> guard.place().equals(place()))
                 .isPresent();
         return waits.or(() -> vm().boundBy())
-                .or(() -> Optional.of("it is stopped, or has only just started")
-                        .filter(why -> !guarded))
+                .or(() -> Optional.of("it is stopped, or has only just started").filter(why -> !guarded))
                 .or(() -> FailoverPlan.obstacle(picture, name, now))
                 .or(() -> Optional.of(
                                 voters < Fence.LEAST_VOTERS
@@ -105,7 +109,9 @@ public record Reasons(Picture picture, String name) {
         Demand demand = demand();
         Map<String, String> all = new TreeMap<>();
         others().forEach(host -> all.put(
-                host.name(), host.obstacle(demand).orElse("can take it: " + Math.round(100 * host.load()) + " % of its memory is reserved")));
+                host.name(),
+                host.obstacle(demand)
+                        .orElse("can take it: " + Math.round(100 * host.load()) + " % of its memory is reserved")));
         return all;
     }
 

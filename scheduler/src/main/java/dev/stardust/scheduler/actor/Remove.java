@@ -68,7 +68,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                             && (runs || view.filter(v -> v.in(VmState.STARTING)).isPresent())) {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,
-                                "cannot remove VM " + vm + ": it is running. Stop it first, or run 'stardust rm --force " + vm + "'");
+                                "cannot remove VM " + vm
+                                        + ": it is running. Stop it first, or run 'stardust rm --force " + vm + "'");
                     }
                     if (writes && view.filter(v -> v.in(VmState.STOPPING)).isPresent()) {
                         Duration patience =
@@ -113,7 +114,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     private CompletionStage<Void> forget(Catalog catalog, Placement place, VmEntry entry) {
         return catalog.change("removing VM " + vm, picture -> {
             if (!place.equals(picture.placements().get(vm))) {
-                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " moved to another host during the removal: try again");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "VM " + vm + " moved to another host during the removal: try again");
             }
             // Another request may have removed the VM meanwhile and created a new VM of the same name.
             boolean same = picture.vms().get(vm).spec().isSameVm(entry.spec());

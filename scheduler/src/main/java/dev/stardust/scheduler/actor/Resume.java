@@ -31,8 +31,9 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                     Set.of(),
                     List.of(),
                     rollout.finish(picture),
-                    (catalog, hosts, progress) -> CompletableFuture.failedStage(
-                            new ClusterException(ErrorCode.CONFLICT, "cannot resume the deploy: " + deployment + " was deployed again or removed")));
+                    (catalog, hosts, progress) -> CompletableFuture.failedStage(new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "cannot resume the deploy: " + deployment + " was deployed again or removed")));
         }
         return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {

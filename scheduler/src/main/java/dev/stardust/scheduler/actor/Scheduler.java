@@ -252,7 +252,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                     .ifPresent(vm -> {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,
-                                "VM " + vm + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish," + " and try again");
+                                "VM " + vm
+                                        + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish,"
+                                        + " and try again");
                     });
             return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
         });

@@ -64,7 +64,8 @@ final class SchedulerFromV1 extends AbstractBehavior<SchedulerFromV1.Command> {
         if (!there.isEmpty() && !deploy.deployment().isEmpty()) {
             return answer(
                     ErrorCode.CONFLICT,
-                    "these VMs already exist: " + String.join(", ", there) + ". Choose other names, or deploy through an upgraded node, which can update existing VMs");
+                    "these VMs already exist: " + String.join(", ", there)
+                            + ". Choose other names, or deploy through an upgraded node, which can update existing VMs");
         }
         getContext()
                 .ask(

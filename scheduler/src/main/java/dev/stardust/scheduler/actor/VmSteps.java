@@ -71,7 +71,9 @@ final class VmSteps {
         if (!ours || place == null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + name + " already exists" + (before.deployment().isEmpty() ? "" : " in deployment " + before.deployment()) + ": remove it with 'stardust rm " + name + "', or choose another name");
+                    "VM " + name + " already exists"
+                            + (before.deployment().isEmpty() ? "" : " in deployment " + before.deployment())
+                            + ": remove it with 'stardust rm " + name + "', or choose another name");
         }
         if (isKeptByScale(before)) {
             return new Step(
@@ -142,7 +144,9 @@ final class VmSteps {
         if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot make a disk of VM " + name + " read-only: that would hide the data that the VM wrote to it. Leave the disk writable, or" + " reset it to its image with '--fresh-disk " + name + "'");
+                    "cannot make a disk of VM " + name
+                            + " read-only: that would hide the data that the VM wrote to it. Leave the disk writable, or"
+                            + " reset it to its image with '--fresh-disk " + name + "'");
         }
         for (int i = 0; i < before.spec().disks().size(); i++) {
             resize(before.spec(), wanted.spec(), i)
@@ -192,7 +196,10 @@ final class VmSteps {
             if (overwrites(volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "cannot create VM " + wanted.spec().name() + ": it needs its own copy of volume " + volume.name() + ", but a volume of that name already exists. Choose another name for the VM, or run" + " 'stardust volume rm " + volume.name() + "'");
+                        "cannot create VM " + wanted.spec().name() + ": it needs its own copy of volume "
+                                + volume.name()
+                                + ", but a volume of that name already exists. Choose another name for the VM, or run"
+                                + " 'stardust volume rm " + volume.name() + "'");
             }
         }
     }
@@ -220,7 +227,9 @@ final class VmSteps {
             if (!own && overwrites(volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "cannot restore VM " + wanted.spec().name() + ": that would overwrite volume " + volume.name() + ", which the VM does not currently write to. Start a copy with 'stardust clone SNAPSHOT'" + " instead");
+                        "cannot restore VM " + wanted.spec().name() + ": that would overwrite volume " + volume.name()
+                                + ", which the VM does not currently write to. Start a copy with 'stardust clone SNAPSHOT'"
+                                + " instead");
             }
         }
     }
@@ -240,7 +249,8 @@ final class VmSteps {
                 && !wanted.host().equals(host)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + wanted.spec().name() + " is on " + host + ", but its new host directories are on " + wanted.host() + ": deploy through the node on " + host + ", or remove the VM first");
+                    "VM " + wanted.spec().name() + " is on " + host + ", but its new host directories are on "
+                            + wanted.host() + ": deploy through the node on " + host + ", or remove the VM first");
         }
     }
 
@@ -264,17 +274,21 @@ final class VmSteps {
         if (before.asMade().spec().base() != null && !boots && !freshDisk) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot change " + String.join(", ", differences) + " of VM " + name + ": it was started from the saved memory of a base, which only works with the original" + " settings. Reset the VM with '--fresh-disk " + name + "'");
+                    "cannot change " + String.join(", ", differences) + " of VM " + name
+                            + ": it was started from the saved memory of a base, which only works with the original"
+                            + " settings. Reset the VM with '--fresh-disk " + name + "'");
         }
         if (picture.goingTo(name).isPresent()) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "VM " + name + " is being migrated: deploy again when the migration has finished");
+                    ErrorCode.CONFLICT,
+                    "VM " + name + " is being migrated: deploy again when the migration has finished");
         }
         HostEntry host = picture.hosts().get(place.host());
         if (host != null && host.speaks() < CHANGES_VMS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot change VM " + name + " (" + String.join(", ", differences) + "): its host " + host.name() + " runs an older Stardust. Upgrade that host first");
+                    "cannot change VM " + name + " (" + String.join(", ", differences) + "): its host " + host.name()
+                            + " runs an older Stardust. Upgrade that host first");
         }
         return new Step(
                 new VmChange(name, place.host(), VmChange.Kind.RESTART, differences, freshDisk, older),

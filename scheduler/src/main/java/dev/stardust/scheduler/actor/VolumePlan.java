@@ -53,7 +53,9 @@ final class VolumePlan {
             } else if (has != wanted && !back) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "VM " + vm.spec().name() + " specifies " + wanted + " MiB for volume " + volume.name() + ", but the volume has " + has + " MiB: omit the size" + (wanted > has ? ", or enlarge the volume with 'stardust volume resize'" : ""));
+                        "VM " + vm.spec().name() + " specifies " + wanted + " MiB for volume " + volume.name()
+                                + ", but the volume has " + has + " MiB: omit the size"
+                                + (wanted > has ? ", or enlarge the volume with 'stardust volume resize'" : ""));
             }
         }
     }
@@ -65,12 +67,15 @@ final class VolumePlan {
                 .ifPresent(vm -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "volume " + volume + " is being migrated with VM " + vm + ": wait for the migration to finish");
+                            "volume " + volume + " is being migrated with VM " + vm
+                                    + ": wait for the migration to finish");
                 });
         if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "volume " + volume + " is not ready: its data has not been copied yet. If the copy was interrupted, retry it" + " with 'stardust volume reset " + volume + "'");
+                    "volume " + volume
+                            + " is not ready: its data has not been copied yet. If the copy was interrupted, retry it"
+                            + " with 'stardust volume reset " + volume + "'");
         }
     }
 
@@ -81,7 +86,8 @@ final class VolumePlan {
                 .ifPresent(other -> {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
-                            "the restore would shrink volume " + volume.name() + " to " + volume.sizeMib() + " MiB, but VM " + other + " also uses it: remove that VM first");
+                            "the restore would shrink volume " + volume.name() + " to " + volume.sizeMib()
+                                    + " MiB, but VM " + other + " also uses it: remove that VM first");
                 });
     }
 

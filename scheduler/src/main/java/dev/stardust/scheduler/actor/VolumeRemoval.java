@@ -50,7 +50,9 @@ public final class VolumeRemoval {
         return catalog.change("removing volume " + name, picture -> {
             if (!unchanged.equals(picture.unchanged(Kind.VOLUMES, name))) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "the data of volume " + name + " was deleted, but a VM started to use the volume in the meantime, so it still exists");
+                        ErrorCode.CONFLICT,
+                        "the data of volume " + name
+                                + " was deleted, but a VM started to use the volume in the meantime, so it still exists");
             }
             return new Change<>(List.of(unchanged), forgetting(picture, name), name);
         });
@@ -69,12 +71,14 @@ public final class VolumeRemoval {
         if (!users.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot remove volume " + name + ": it is used by " + String.join(", ", users) + ". Remove those VMs first");
+                    "cannot remove volume " + name + ": it is used by " + String.join(", ", users)
+                            + ". Remove those VMs first");
         }
         if (picture.stateOf(volume.host()) != HostState.ALIVE) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot remove volume " + name + ": its host " + picture.hostName(volume.host()) + " " + picture.stateOf(volume.host()).words() + ". Try again when the host is back");
+                    "cannot remove volume " + name + ": its host " + picture.hostName(volume.host()) + " "
+                            + picture.stateOf(volume.host()).words() + ". Try again when the host is back");
         }
         return volume;
     }

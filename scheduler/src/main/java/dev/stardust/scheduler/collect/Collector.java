@@ -125,7 +125,9 @@ public final class Collector implements AutoCloseable {
             if (!picture.living().contains(host)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + entry.name() + " " + picture.stateOf(host).words() + ", and garbage collection needs all hosts: start it, or remove it with 'stardust node rm " + entry.name() + "'");
+                        "host " + entry.name() + " " + picture.stateOf(host).words()
+                                + ", and garbage collection needs all hosts: start it, or remove it with 'stardust node rm "
+                                + entry.name() + "'");
             }
             if (entry.level() != HostEntry.LEVEL) {
                 throw new ClusterException(
@@ -157,7 +159,8 @@ public final class Collector implements AutoCloseable {
                     if (System.nanoTime() - endNs > 0) {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,
-                                "host " + picture.hostName(host) + " has been busy with an import or similar work for hours, which blocks garbage collection");
+                                "host " + picture.hostName(host)
+                                        + " has been busy with an import or similar work for hours, which blocks garbage collection");
                     }
                     sleep(ASK_AGAIN_MS);
                 }

@@ -37,7 +37,9 @@ final class BootPlan {
                         return CompletableFuture.completedStage(Optional.<ResolvedSpec>empty());
                     }
                     events.addForVm(
-                            vm.name(), vm.spec().id(), "booting the current revision of deployment " + next.deployment());
+                            vm.name(),
+                            vm.spec().id(),
+                            "booting the current revision of deployment " + next.deployment());
                     // If the write fails, the VM still boots, and shows as out of date until the next deploy.
                     return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
                             .handle((done, failure) -> Optional.of(next.spec().booting()));

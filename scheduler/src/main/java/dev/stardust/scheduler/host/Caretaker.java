@@ -166,7 +166,9 @@ public final class Caretaker implements AutoCloseable {
                                 () -> new SnapshotDesk(catalog, hosts).keepLeftBehind(picture, host, vm)))
                         .thenApply(snapshot -> {
                             snapshot.ifPresent(made -> events.addForVm(
-                                    vm, id, "the disks that it left on this host were saved as snapshot " + made.getKey()));
+                                    vm,
+                                    id,
+                                    "the disks that it left on this host were saved as snapshot " + made.getKey()));
                             return snapshot.map(made ->
                                             made.getValue().spec().extras().volumes())
                                     .orElse(List.of());
@@ -180,7 +182,8 @@ public final class Caretaker implements AutoCloseable {
                     gone = gone.thenCompose(done -> delete(vm, volume, TRIES));
                 }
             }
-            return gone.thenRun(() -> events.addForVm(vm, id, "removed from this host, because it is no longer assigned here"));
+            return gone.thenRun(
+                    () -> events.addForVm(vm, id, "removed from this host, because it is no longer assigned here"));
         });
     }
 

@@ -79,7 +79,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         if (now.mayRunAhead(vm.name())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm.name() + " may already be running on its migration target: wait for that host to return, or power it" + " off and remove it with 'stardust node rm --force'");
+                    "VM " + vm.name()
+                            + " may already be running on its migration target: wait for that host to return, or power it"
+                            + " off and remove it with 'stardust node rm --force'");
         }
         if (!isGuarded(vm)) {
             now.requireNotRelocating(vm.name());

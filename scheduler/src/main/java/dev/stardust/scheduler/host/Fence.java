@@ -102,7 +102,8 @@ public final class Fence implements AutoCloseable {
     private CompletionStage<Void> write(boolean fenced) {
         return (fenced ? tell() : CompletableFuture.<Void>completedStage(null))
                 .thenCompose(armed -> catalog.change(
-                        "recording the state of the failover fence", picture -> FenceCore.change(picture, host, fenced && !closing)))
+                        "recording the state of the failover fence",
+                        picture -> FenceCore.change(picture, host, fenced && !closing)))
                 .thenCompose(this::written);
     }
 
@@ -123,7 +124,8 @@ public final class Fence implements AutoCloseable {
                 write(false).toCompletableFuture().get(CLOSE_S, TimeUnit.SECONDS);
             }
         } catch (ExecutionException | TimeoutException e) {
-            LOG.warn("cannot reach a majority of the voters to record this node's shutdown: VMs that can fail" + " over will be killed when its lease expires");
+            LOG.warn("cannot reach a majority of the voters to record this node's shutdown: VMs that can fail"
+                    + " over will be killed when its lease expires");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

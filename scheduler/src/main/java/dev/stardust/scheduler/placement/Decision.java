@@ -19,7 +19,11 @@ public sealed interface Decision {
             if (reasons.isEmpty()) {
                 return "cannot place " + demand.vm() + ": the cluster has no hosts";
             }
-            return "cannot place " + demand.vm() + ": " + reasons.entrySet().stream().sorted(Map.Entry.comparingByKey()).map(e -> e.getKey() + " " + e.getValue()).collect(Collectors.joining("; "));
+            return "cannot place " + demand.vm() + ": "
+                    + reasons.entrySet().stream()
+                            .sorted(Map.Entry.comparingByKey())
+                            .map(e -> e.getKey() + " " + e.getValue())
+                            .collect(Collectors.joining("; "));
         }
     }
 }

@@ -90,8 +90,11 @@ public final class DrainPlan {
         if (view != null && rests(view)) {
             return isRelocatable(picture, view)
                     ? Optional.empty()
-                    : Optional.of(
-                            new Step(vm, Fate.RESTS, "", "its state is " + view.state() + ", and only running VMs are migrated"));
+                    : Optional.of(new Step(
+                            vm,
+                            Fate.RESTS,
+                            "",
+                            "its state is " + view.state() + ", and only running VMs are migrated"));
         }
         if (view == null || !view.in(VmState.RUNNING)) {
             return Optional.of(new Step(

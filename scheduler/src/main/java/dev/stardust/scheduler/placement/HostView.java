@@ -164,7 +164,8 @@ public record HostView(
             return closed();
         }
         if (!demand.hypervisor().isEmpty() && !hypervisors.contains(demand.hypervisor())) {
-            return Optional.of("lacks the hypervisor " + demand.hypervisor() + " (available: " + (hypervisors.isEmpty() ? "none" : String.join(", ", hypervisors)) + ")");
+            return Optional.of("lacks the hypervisor " + demand.hypervisor() + " (available: "
+                    + (hypervisors.isEmpty() ? "none" : String.join(", ", hypervisors)) + ")");
         }
         return demand.unfitOn()
                 .apply(id)
@@ -175,8 +176,7 @@ public record HostView(
     /** Like {@link #obstacle}, but checks only the VM's placement rules and leftover disks. */
     public Optional<String> forbidden(Demand demand) {
         if (lacks(demand.rules().require()) > 0) {
-            return Optional.of(
-                    "lacks the required labels " + demand.rules().require());
+            return Optional.of("lacks the required labels " + demand.rules().require());
         }
         if (demand.rules().apart() && members(demand.group()) > 0) {
             return Optional.of("already has a VM of " + demand.group() + ", whose VMs must run on separate hosts");
@@ -188,11 +188,13 @@ public record HostView(
 
     private Optional<String> full(int needMib) {
         if (needMib > memoryMib) {
-            return Optional.of("has only " + memoryMib + " MiB for VMs in total, but " + needMib + " MiB is needed including overhead: give the VM less memory");
+            return Optional.of("has only " + memoryMib + " MiB for VMs in total, but " + needMib
+                    + " MiB is needed including overhead: give the VM less memory");
         }
         // A VM that stays and needs no extra memory fits even on an overcommitted host.
         return needMib > Math.max(0, freeMib())
-                ? Optional.of("has " + freeMib() + " MiB free of " + memoryMib + ", but " + needMib + " MiB is needed including overhead")
+                ? Optional.of("has " + freeMib() + " MiB free of " + memoryMib + ", but " + needMib
+                        + " MiB is needed including overhead")
                 : Optional.empty();
     }
 

@@ -108,7 +108,8 @@ public final class Placer {
         for (String volume : new TreeSet<>(demand.volumes())) {
             String has = hostOfVolume.get(volume);
             if (has != null && !has.equals(host.id())) {
-                return Optional.of("does not have volume " + volume + ", which is on " + byId.get(has).name());
+                return Optional.of("does not have volume " + volume + ", which is on "
+                        + byId.get(has).name());
             }
         }
         return host.obstacle(demand);

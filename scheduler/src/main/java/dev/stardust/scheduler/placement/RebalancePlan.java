@@ -123,10 +123,12 @@ public final class RebalancePlan {
         return switch (offer.reason()) {
             case REQUIRED -> from.name() + " lacks labels that the VM requires";
             case SPREAD ->
-                from.name() + " has " + from.members(group) + " VMs of " + group + ", and " + to.name() + " has " + to.members(group);
+                from.name() + " has " + from.members(group) + " VMs of " + group + ", and " + to.name() + " has "
+                        + to.members(group);
             case PREFERRED -> to.name() + " has labels that the VM prefers";
             case LOAD ->
-                from.name() + " has " + Math.round(100 * from.load()) + " % of its memory reserved, and " + to.name() + " has " + Math.round(100 * to.load()) + " %";
+                from.name() + " has " + Math.round(100 * from.load()) + " % of its memory reserved, and " + to.name()
+                        + " has " + Math.round(100 * to.load()) + " %";
         };
     }
 }

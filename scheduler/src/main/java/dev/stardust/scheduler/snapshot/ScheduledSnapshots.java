@@ -51,7 +51,9 @@ public final class ScheduledSnapshots {
 
     /** Starts the snapshots that are due. */
     public void tick() {
-        Set<String> busy = Set.copyOf(busyHosts); // Read before the cluster state, so that the state includes the snapshots of all hosts that are idle.
+        Set<String> busy = Set.copyOf(
+                busyHosts); // Read before the cluster state, so that the state includes the snapshots of all hosts that
+                            // are idle.
         Map<String, List<String>> due;
         try {
             due = dueByHost(catalog.now());

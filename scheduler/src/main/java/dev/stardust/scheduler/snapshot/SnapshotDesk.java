@@ -84,7 +84,8 @@ public final class SnapshotDesk {
             if (picture.all(kind).containsKey(base)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        (kind == Kind.BASES ? "base " : "snapshot ") + base + " already exists, and VMs may depend on it: use another name");
+                        (kind == Kind.BASES ? "base " : "snapshot ") + base
+                                + " already exists, and VMs may depend on it: use another name");
             }
         }
     }
@@ -127,10 +128,7 @@ public final class SnapshotDesk {
     public CompletionStage<BaseSaver.Saved> keepToPack(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
         return this.<BaseSaver.Saved>ask(
-                        picture,
-                        host,
-                        "saving VM " + vm,
-                        told -> new HostActor.SaveBase(vm, vm, "", how, told))
+                        picture, host, "saving VM " + vm, told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
@@ -194,7 +192,8 @@ public final class SnapshotDesk {
         if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
             answer.completeExceptionally(new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + asked.hostName(host) + " went down or restarted while " + what + ": try again when it is back"));
+                    "host " + asked.hostName(host) + " went down or restarted while " + what
+                            + ": try again when it is back"));
         } else if (!answer.isDone()) {
             CompletableFuture.delayedExecutor(LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS)
                     .execute(() -> failWithNode(asked, host, what, answer));
@@ -206,7 +205,8 @@ public final class SnapshotDesk {
         if (!picture.hosts().get(host).savesVms()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "host " + picture.hostName(host) + " runs an older Stardust that does not support snapshots: upgrade it first");
+                    "host " + picture.hostName(host)
+                            + " runs an older Stardust that does not support snapshots: upgrade it first");
         }
     }
 
@@ -227,7 +227,8 @@ public final class SnapshotDesk {
         if (label.part() != null && saved.spec().state() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot take a snapshot with --type " + label.part().type() + ": VM " + vm + " is not running, or its host runs an older Stardust. Omit --type");
+                    "cannot take a snapshot with --type " + label.part().type() + ": VM " + vm
+                            + " is not running, or its host runs an older Stardust. Omit --type");
         }
         return register("recording a snapshot of VM " + vm, picture -> {
             String name = label.name() == null ? next(picture, vm) : label.name();
