@@ -20,7 +20,7 @@ class EventLogTest {
     }
 
     @Test
-    void eventsOutliveTheNodeAndATornLine() throws IOException {
+    void eventsSurviveRestartAndIncompleteLine() throws IOException {
         try (EventLog log = open()) {
             log.add("vm", "a", "one\n\033[2J", "ann");
         }

@@ -145,7 +145,7 @@ class ClusterNodeTest {
                 .orElseThrow();
         signalB("STOP");
         until("a finds b unreachable", () -> unreachable(lost));
-        Thread.sleep(2_500); // five looks of the downing actor, none of which may down anybody
+        Thread.sleep(2_500); // Five polls of the downing actor, none of which may down a member.
         assertTrue(unreachable(lost) && members().contains(lost), "its lease lives");
 
         TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("b"), "not renewed"));

@@ -30,7 +30,7 @@ class HostDirectoryTest {
     }
 
     @Test
-    void aLivingHostAtTheAddressOfADeadOneIsNotTakenForDead() {
+    void liveHostAtAddressOfDeadHostIsNotDead() {
         TalkingNode.enter(registry, "a", 7701);
         TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("a"), "why"));
         TalkingNode.enter(registry, "b", 7701);
@@ -45,7 +45,7 @@ class HostDirectoryTest {
     }
 
     @Test
-    void theLongestLivingHostIsAskedFirstAndANewcomerLast() {
+    void seedNodesAreOrderedOldestFirst() {
         assertEquals(List.of(1), seeds("first", 1));
         TalkingNode.enter(registry, "b", 2);
         TalkingNode.enter(registry, "c", 3);
@@ -61,7 +61,7 @@ class HostDirectoryTest {
     }
 
     @Test
-    void malformedEntriesAreNobody() {
+    void ignoresMalformedEntries() {
         TalkingNode.commit(
                 registry,
                 new Op.Put("hosts/x", "not json"),

@@ -30,7 +30,7 @@ final class HostsTest {
         }
     });
 
-    /** An older one, so that the interpreter says who is asked. */
+    /** The host has an older version, so that the interpreter chooses the recipient. */
     @BeforeEach
     void enterAHost() {
         TalkingNode.enter(registry, "a", 7701);
@@ -54,15 +54,15 @@ final class HostsTest {
     }
 
     @Test
-    void questionsBeforeAndAfterTheEndOfTheActorSystemHaveLostTouch() {
+    void requestsFailWhenActorSystemTerminates() {
         CompletableFuture<String> open = ask(replyTo -> "hello");
         end();
-        assertFails(ErrorCode.TIMEOUT, "lost touch|cannot be reached", open);
-        assertFails(ErrorCode.TIMEOUT, "lost touch", ask(replyTo -> "hello"));
+        assertFails(ErrorCode.TIMEOUT, "lost its connection|cannot be reached", open);
+        assertFails(ErrorCode.TIMEOUT, "lost its connection", ask(replyTo -> "hello"));
     }
 
     @Test
-    void anUnknownHostIsNotSaidToHaveBeenWaitedFor() {
+    void unknownHostIsReportedAsUnreachable() {
         assertFails(
                 ErrorCode.TIMEOUT,
                 "host b cannot be reached",
@@ -71,7 +71,7 @@ final class HostsTest {
     }
 
     @Test
-    void aMessageThatCannotBeMadeIsNoLossOfTouch() {
+    void failureToCreateMessageIsAnInternalError() {
         assertFails(ErrorCode.INTERNAL, "no words", ask(replyTo -> {
             throw new IllegalStateException("no words");
         }));

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class SeedChangeTest {
     @Test
-    void aNodeThatWaitsForAnOlderOneFoundsTheClusterOnceItIsTheOldestItself() throws Exception {
+    void waitingNodeFoundsClusterOnceItIsTheOldest() throws Exception {
         FakeRegistry registry = new FakeRegistry();
         int[] ports = new int[2];
         try (ServerSocket one = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(120)
 class StuckEndTest {
     @Test
-    void aSystemWhoseTransportNeverEndsGivesItsPortToTheNext() throws Exception {
+    void stuckActorSystemReleasesItsPort() throws Exception {
         FakeRegistry registry = new FakeRegistry();
         int port;
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -24,7 +24,7 @@ class StuckEndTest {
         ExtendedActorSystem stuck;
         try (ClusterNode<Void> node = TalkingNode.start(registry, "a", port, answer -> {})) {
             stuck = (ExtendedActorSystem) node.classicSystem();
-            // As Artery does: the system's actors stay until this one says that it is done.
+            // Like Artery, this hook keeps the system's actors alive until it reports that it is done.
             stuck.systemGuardian()
                     .tell(
                             SystemGuardian.RegisterTerminationHook$.MODULE$,

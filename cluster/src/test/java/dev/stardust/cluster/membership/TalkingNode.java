@@ -16,7 +16,10 @@ import org.apache.pekko.cluster.Cluster;
 import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 
-/** A node with an actor {@code /user/talker} that answers; {@link #main} runs one as a process that can be stopped. */
+/**
+ * A test node with a responding actor at {@code /user/talker}. {@link #main} runs it as a process that a test can
+ * suspend.
+ */
 final class TalkingNode {
     record Ask(String text, ActorRef<Answer> replyTo) implements ClusterMessage {}
 
@@ -24,7 +27,10 @@ final class TalkingNode {
 
     private TalkingNode() {}
 
-    /** Arguments: own id and Artery port, then id and port of each other host. Prints how often it started and who is up. */
+    /**
+     * Arguments: its own id and Artery port, then the id and port of each other host. Prints its start count and the
+     * number of members that are up.
+     */
     public static void main(String[] args) throws Exception {
         FakeRegistry registry = new FakeRegistry();
         for (int i = 0; i < args.length; i += 2) {

@@ -13,7 +13,7 @@ class CausesTest {
     private final IOException disk = new IOException("the disk is full");
 
     @Test
-    void whatStagesAndFuturesWrappedIsUnwrapped() {
+    void unwrapsFutureExceptions() {
         assertSame(disk, Causes.of(disk));
         assertSame(disk, Causes.of(new CompletionException(new ExecutionException(disk))));
     }
@@ -31,9 +31,9 @@ class CausesTest {
     }
 
     @Test
-    void aTextIsTheMessageOrElseTheName() {
+    void textIsMessageOrClassName() {
         assertEquals("the disk is full", Causes.text(new CompletionException(disk)));
         assertEquals("java.io.IOException", Causes.text(new IOException()));
-        assertEquals("no answer in time", Causes.text(new CompletionException(new TimeoutException())));
+        assertEquals("timed out waiting for a response", Causes.text(new CompletionException(new TimeoutException())));
     }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 final class DaemonsTest {
     @Test
-    void aThreadThatIsFinishedHasDoneWhatWasDueAndDoesNothingMore() {
+    void finishRunsDueTasksAndDropsLaterOnes() {
         ScheduledExecutorService thread = Daemons.one("writer");
         List<String> done = new CopyOnWriteArrayList<>();
         var unused = thread.schedule(() -> done.add("later"), 1, TimeUnit.HOURS);

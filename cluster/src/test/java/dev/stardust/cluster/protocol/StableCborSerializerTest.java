@@ -66,7 +66,7 @@ class StableCborSerializerTest {
     }
 
     @Property(tries = 200, seed = "1")
-    void messagesWithActorReferencesSurvive(
+    void messagesWithActorReferencesRoundTrip(
             @ForAll String text, @ForAll long number, @ForAll List<String> many, @ForAll boolean some)
             throws Exception {
         Ask ask = new Ask(text, number, many, some ? Optional.of(text) : Optional.empty(), system);
@@ -83,7 +83,7 @@ class StableCborSerializerTest {
     }
 
     @Example
-    void theBytesAreTheFieldsAndNameNoClass() {
+    void encodingContainsNoClassName() {
         byte[] bytes = serializer.toBinary(new Answer(7));
         assertEquals("bf6576616c756507ff", HexFormat.of().formatHex(bytes));
         assertEquals("test.answer:2", serializer.manifest(new Answer(7)));
@@ -114,7 +114,7 @@ class StableCborSerializerTest {
     }
 
     @Example
-    void anIdOrAClassIsTakenOnce() {
+    void rejectsDuplicateIdOrClass() {
         WireTypes types = new WireTypes().register("a.b", 1, Answer.class);
         assertThrows(IllegalArgumentException.class, () -> types.register("a.b", 1, Stranger.class));
         assertThrows(IllegalArgumentException.class, () -> types.register("c", 1, Answer.class));

@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A {@link RegistryPeerMain} process and the conversation with it. */
+/** Starts a {@link RegistryPeerMain} process and sends it commands. */
 final class ChildPeer implements AutoCloseable {
     private final Process process;
     private final BufferedWriter out;
@@ -95,7 +95,7 @@ final class ChildPeer implements AutoCloseable {
         }
     }
 
-    /** Kill -9, and gone when this returns. */
+    /** Kills the process with SIGKILL and waits for it to exit. */
     @Override
     public void close() {
         process.destroyForcibly().onExit().join();

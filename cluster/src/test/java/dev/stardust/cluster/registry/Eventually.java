@@ -4,7 +4,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Waiting with deadlines that a noisy machine keeps. */
+/** Waits for conditions, with timeouts that are long enough for a busy host. */
 final class Eventually {
     static final long DEADLINE_S = 60;
 

@@ -9,14 +9,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** The real state, applied at once. */
+/** An in-memory cluster state store that applies transactions immediately, using the real state logic. */
 public final class FakeRegistry implements Registry {
     private final List<Consumer<List<WatchEvent>>> watches = new ArrayList<>();
     private RegistryState state = RegistryState.EMPTY;
     private Runnable before = () -> {};
     private volatile Supplier<CompletionStage<?>> hears = Registry.super::heard;
 
-    /** Lets something happen just before the next transaction. */
+    /** Runs an action just before the next transaction. */
     public void beforeNextCommit(Runnable what) {
         before = what;
     }

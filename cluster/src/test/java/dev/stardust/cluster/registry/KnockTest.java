@@ -22,7 +22,7 @@ class KnockTest {
         return new ServerSocket(port, 8, InetAddress.getLoopbackAddress());
     }
 
-    /** Takes connections as a node does that lives, until the port is closed. */
+    /** Accepts connections like a live node, until the socket is closed. */
     private static ServerSocket serving(int port) throws IOException {
         ServerSocket server = listening(port);
         new Thread(() -> {
@@ -30,7 +30,7 @@ class KnockTest {
                         try (Socket taken = server.accept()) {
                             taken.getInputStream().readAllBytes();
                         } catch (IOException e) {
-                            // The loop's condition tells whether that is the end.
+                            // The loop condition decides whether to stop.
                         }
                     }
                 })
@@ -39,7 +39,7 @@ class KnockTest {
     }
 
     @Test
-    void aVoterThatReactsIsThereAndOneThatIsFrozenOrHasEndedIsNot() throws IOException {
+    void distinguishesLiveVoterFromFrozenOrStoppedOne() throws IOException {
         try (ServerSocket living = serving(0);
                 ServerSocket frozen = listening(0)) {
             List<String> voters = Stream.of(TestPeers.freePort(), frozen.getLocalPort(), living.getLocalPort())
@@ -51,7 +51,7 @@ class KnockTest {
     }
 
     @Test
-    void aVoterThatStartsAnewMeanwhileIsThere() throws Exception {
+    void voterThatRestartsDuringProbeIsReachable() throws Exception {
         int port = TestPeers.freePort();
         CompletableFuture<Boolean> answered =
                 CompletableFuture.supplyAsync(() -> Knock.isAnswered(List.of("127.0.0.1:" + port), 1, PATIENT_MS));

@@ -50,7 +50,7 @@ class LeaseExpirerCoreTest {
     }
 
     @Test
-    void aNewTermGrantsALeaseWhoseTimeIsOverAllOfItAgain() {
+    void newTermGivesOverdueLeaseItsFullTtl() {
         wait(0, 1000, TERM, lease("a", 7));
         OptionalLong next = OptionalLong.of(4);
         assertEquals(List.of(), wait(1100, 2100, next, lease("a", 7)));
@@ -58,7 +58,7 @@ class LeaseExpirerCoreTest {
     }
 
     @Test
-    void aNewLeaderCountsFromWhatItSawWhileItFollowed() {
+    void newLeaderCountsTimeObservedAsFollower() {
         wait(0, 300, OptionalLong.empty(), lease("a", 7));
         assertEquals(List.of("a"), wait(400, 1100, TERM, lease("a", 7)));
     }
@@ -70,26 +70,26 @@ class LeaseExpirerCoreTest {
     }
 
     @Test
-    void whoDoesNotLeadEndsNothing() {
+    void followerExpiresNothing() {
         assertEquals(List.of(), wait(0, 5000, OptionalLong.empty(), lease("a", 7)));
         assertEquals(List.of(), wait(5100, 6100, TERM, lease("a", 7)));
     }
 
     @Test
-    void aLeaderThatWasStoppedGrantsEveryLeaseItsWholeTimeAgain() {
+    void pausedLeaderGivesEveryLeaseItsFullTtl() {
         wait(0, 1000, TERM, lease("a", 7));
         assertEquals(List.of(), wait(20_000, 21_000, TERM, lease("a", 7)));
         assertEquals(List.of("a"), ended(21_100, TERM, lease("a", 7)));
     }
 
     @Test
-    void anEndThatWasNotCommittedIsAskedForAgain() {
+    void retriesUncommittedExpiry() {
         assertEquals(List.of("a"), wait(0, 1100, TERM, lease("a", 7)));
         assertEquals(List.of("a"), wait(1200, 2300, TERM, lease("a", 7)));
     }
 
     @Test
-    void aLeaseGrantedAnewAfterItsEndIsSeenAnew() {
+    void regrantedLeaseStartsANewTtl() {
         assertEquals(List.of("a"), wait(0, 1100, TERM, lease("a", 7)));
         ended(1200, TERM);
         assertEquals(List.of("a"), wait(1300, 2400, TERM, lease("a", 9)));

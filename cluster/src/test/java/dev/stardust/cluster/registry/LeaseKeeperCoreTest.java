@@ -34,7 +34,7 @@ class LeaseKeeperCoreTest {
     }
 
     @Test
-    void itSendsEveryQuarterOfTheTtlEvenWhenNothingAnswers() {
+    void renewsEveryQuarterTtlWithoutResponses() {
         send(0);
         assertEquals(List.of(), core.tick(249 * MS));
         send(250);
@@ -43,14 +43,14 @@ class LeaseKeeperCoreTest {
     }
 
     @Test
-    void theLeaseIsCountedFromTheSendingNotFromTheAnswer() {
+    void validityCountsFromSendTime() {
         Effect.Send grant = send(0);
         assertEquals(List.of(), core.tick(200 * MS));
         assertEquals(List.of(new Effect.Confirmed(1000 * MS)), core.answered(grant.attempt(), true));
     }
 
     @Test
-    void answersInAnyOrderNeverMoveTheConfirmationBack() {
+    void reorderedResponsesNeverShortenValidity() {
         core.answered(send(0).attempt(), true);
         Effect.Send early = send(250);
         Effect.Send late = send(500);
@@ -66,7 +66,7 @@ class LeaseKeeperCoreTest {
     }
 
     @Test
-    void aRefusedRenewalIsTheLossOfTheLeaseAndANewOneIsAskedFor() {
+    void refusedRenewalLosesLeaseAndRequestsNewOne() {
         core.answered(send(0).attempt(), true);
         Effect.Send renewal = send(250);
         Effect.Send other = send(500);

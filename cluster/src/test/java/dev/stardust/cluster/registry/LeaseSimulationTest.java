@@ -14,8 +14,8 @@ import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Test;
 
 /**
- * Hosts keep leases and a changing leader ends them, over a network that delays, loses and repeats, with clocks of
- * different rates and processes that stop for seconds: the same cores that nodes run, under seeded histories.
+ * A seeded simulation of the real lease renewal and expiry logic. It includes leader changes, clock drift, processes
+ * that pause for seconds, and a network that delays, loses and duplicates messages.
  */
 class LeaseSimulationTest {
     private static final long MS = 1_000_000;
@@ -92,7 +92,7 @@ class LeaseSimulationTest {
             });
         }
 
-        /** A transaction travels, applies if there is a leader then, and its answer travels back; or not. */
+        /** Simulates a commit, which applies only if there is a leader. The request or the response may be lost. */
         private void commit(Txn txn, BiConsumer<TxnResult, Boolean> answer) {
             int copies = !quiet() && random.nextInt(20) == 0 ? 2 : 1;
             for (int i = 0; i < copies; i++) {
@@ -165,7 +165,7 @@ class LeaseSimulationTest {
             return offset + (long) (world.nowNs * rate);
         }
 
-        /** Runs when this process runs; what happens while it is stopped happens right after. */
+        /** Runs an action in this process. While the process is paused, the action is delayed. */
         private void here(Runnable what) {
             if (crashed) {
                 return;
@@ -224,7 +224,7 @@ class LeaseSimulationTest {
     }
 
     @Test
-    void noLeaseEndsWhileItsHolderCountsOnItAndEveryDeadOneEnds() {
+    void leaseNeverExpiresWhileValidAndDeadOnesAlwaysExpire() {
         int ends = 0;
         for (long seed = 1; seed <= 1_000; seed++) {
             World world = new World(seed);

@@ -38,7 +38,7 @@ class LeaseTest {
     }
 
     @Test
-    void aHostThatHearsNobodyDoesNotProlongItsLease() throws Exception {
+    void hostThatReceivesNothingDoesNotRenew() throws Exception {
         FakeRegistry registry = new FakeRegistry();
         CountDownLatch asked = new CountDownLatch(2);
         CompletableFuture<Void> hears = new CompletableFuture<>();
@@ -56,7 +56,7 @@ class LeaseTest {
     }
 
     @Test
-    void renewedLeasesLiveThroughALeaderChangeAndTheOthersEnd() throws Exception {
+    void renewedLeasesSurviveLeaderChangeAndOthersExpire() throws Exception {
         List<AutoCloseable> open = new ArrayList<>();
         try (TestPeers peers = new TestPeers(dir, 10_000, 20_000)) {
             List<RaftRegistry> all = peers.cluster(3);

@@ -19,7 +19,7 @@ class LogStallCoreTest {
     }
 
     @Test
-    void aStalledLeaderHandsOverToWhoHasMostAndStepsDownIfThatFails() {
+    void stalledLeaderTransfersToBestVoterThenStepsDown() {
         assertEquals(Optional.empty(), at(0, 1, 7, AHEAD));
         assertEquals(Optional.empty(), at(1_999, 1, 7, AHEAD));
         assertEquals(Optional.of(new Effect.HandOver("c")), at(2_000, 1, 7, AHEAD));
@@ -28,7 +28,7 @@ class LogStallCoreTest {
     }
 
     @Test
-    void progressAndANewTermBeginTheWaitAnew() {
+    void progressOrNewTermRestartsTheTimer() {
         at(0, 1, 6, AHEAD);
         assertEquals(Optional.empty(), at(2_000, 1, 7, AHEAD));
         assertEquals(Optional.empty(), at(4_000, 2, 7, AHEAD));
@@ -36,7 +36,7 @@ class LogStallCoreTest {
     }
 
     @Test
-    void itLeadsOnWhereTheOthersAreNoMajorityWithoutIt() {
+    void staysLeaderUnlessAMajorityIsAhead() {
         long ms = 0;
         for (Map<String, Long> others : List.of(
                 Map.<String, Long>of(), Map.of("b", 9L), Map.of("b", 9L, "c", 7L), Map.of("b", 9L, "c", 9L, "d", 2L))) {

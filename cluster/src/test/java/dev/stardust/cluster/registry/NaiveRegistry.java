@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The registry's rules again, written in the plainest mutable way, to compare with. */
+/** A simple, mutable reference model of the cluster state logic, to compare the real one with. */
 final class NaiveRegistry {
     final TreeMap<String, Entry> entries = new TreeMap<>();
     final TreeMap<String, long[]> leases = new TreeMap<>();

@@ -37,28 +37,28 @@ class RaftIdentityTest {
     }
 
     @Test
-    void theFileFormatDoesNotChangeUnnoticed() throws IOException {
+    void fileFormatIsStable() throws IOException {
         claimAndStart();
         assertEquals(
                 GOLDEN, HexFormat.of().formatHex(Files.readAllBytes(dir.resolve("raft/" + RaftIdentity.FILE_NAME))));
     }
 
     @Test
-    void theSamePeerComesBack() throws IOException {
+    void samePeerCanRestart() throws IOException {
         claimAndStart();
         RaftIdentity.claim(settings("n1", GROUP).existing());
         RaftIdentity.claim(settings("n1", GROUP));
     }
 
     @Test
-    void aStartThatFailedBeforeTheLogWasMadeIsRepeated() throws IOException {
+    void startCanBeRetriedIfNoLogWasCreated() throws IOException {
         RaftIdentity.claim(settings("n1", GROUP));
         RaftIdentity.claim(settings("n1", GROUP));
     }
 
     @Test
-    void aMissingFolderOfAnExistingPeerIsRefused() {
-        refused(settings("n1", GROUP).existing(), "new data folder");
+    void rejectsMissingDirectoryOfExistingPeer() {
+        refused(settings("n1", GROUP).existing(), "new data directory");
         assertFalse(Files.exists(dir.resolve("raft")));
     }
 
@@ -78,7 +78,7 @@ class RaftIdentityTest {
     }
 
     @Test
-    void anotherPeersOrClustersFolderIsRefused() throws IOException {
+    void rejectsDirectoryOfAnotherPeerOrCluster() throws IOException {
         claimAndStart();
         refused(settings("n2", GROUP), "belongs to peer n1");
         refused(settings("n1", new UUID(3, 4)), "belongs to peer n1");

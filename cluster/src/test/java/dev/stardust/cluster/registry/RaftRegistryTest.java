@@ -61,7 +61,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aSingleVoterCommitsReadsWatchesAndComesBack() throws Exception {
+    void singleVoterCommitsReadsWatchesAndRestarts() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1"));
         List<WatchEvent> seen = Collections.synchronizedList(new ArrayList<>());
         Registry.Watch watch = one.watch("a/", seen::add);
@@ -97,7 +97,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aFullDiskFailsWritesAloneAndTheyGoOnWhenThereIsRoom() throws Exception {
+    void fullDiskFailsOnlyWritesUntilSpaceIsFreed() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
         Path small = Files.createDirectory(dir.resolve("small"));
         run("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", small.toString());
@@ -139,7 +139,7 @@ class RaftRegistryTest {
             peers.start(peers.first("n1").existing());
             peers.stop("n2");
             Files.delete(ballast);
-            // What Ratis makes of it on a full disk, unless another of its files has just given a block back.
+            // Simulates what Ratis does on a full disk, unless another of its files has just freed a block.
             Files.delete(vote);
             Files.createFile(vote);
 
@@ -153,7 +153,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aLeaderWhoseDiskStallsLetsTheOthersGoOn() throws Exception {
+    void leaderWithStalledDiskStepsDown() throws Exception {
         peers.cluster(3);
         RaftRegistry stalled = peers.running.get(peers.leader());
         RaftRegistry other = peers.running.values().stream()
@@ -171,7 +171,7 @@ class RaftRegistryTest {
 
     @Test
     @Tag("soak")
-    void aListenerOutlivesTheLossOfTwoLeaders() throws Exception {
+    void listenerSurvivesLossOfTwoLeaders() throws Exception {
         RaftRegistry listener = peers.cluster(4).get(3);
         Object server = listener.host().server();
         peers.stop(peers.leader());
@@ -192,7 +192,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aLeaderThatHearsNobodyKnowsItThoughItCouldAnswerItsOwnReads() throws Exception {
+    void isolatedLeaderNoticesLossOfContact() throws Exception {
         peers.cluster(2);
         String leading = peers.leader();
         RaftRegistry leader = peers.running.get(leading);
@@ -217,7 +217,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void whatALeaderDecidedInAnOldTermDoesNotApply() throws Exception {
+    void transactionOfAnOldTermDoesNotApply() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1"));
         peers.leader();
         long term = one.leaderTerm().orElseThrow();
@@ -241,7 +241,8 @@ class RaftRegistryTest {
         get(one.commit(TestPeers.put("before", "x")));
         RaftRegistry two = peers.start(peers.joining("n2"));
         RaftRegistry three = peers.start(peers.joining("n3"));
-        // Asked for at once: 1 -> 3 in one change would be refused by Raft, so they must follow one another.
+        // Requested concurrently. Raft refuses to go from 1 to 3 voters in one change, so the changes must be
+        // serialized.
         CompletionStage<RaftRegistry.Role> secondAdded = one.addPeer("n2", peers.address("n2"));
         CompletionStage<RaftRegistry.Role> thirdAdded = one.addPeer("n3", peers.address("n3"));
         assertEquals(RaftRegistry.Role.VOTER, get(secondAdded));
@@ -263,7 +264,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aListenerVotesForADeadVoterWhoListensWhenItIsBack() throws Exception {
+    void listenerReplacesDeadVoterWhichReturnsAsListener() throws Exception {
         RaftRegistry one = peers.cluster(4).get(0);
         peers.stop("n3");
         assertFalse(get(one.replaceVoter("n3", List.of("n2"))));
@@ -296,7 +297,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void whatOneNodeCommittedTheOthersRead() throws Exception {
+    void readsSeeCommitsOfOtherNodes() throws Exception {
         List<RaftRegistry> all = peers.cluster(3);
         for (int i = 0; i < 30; i++) {
             get(all.get(i % 3).commit(TestPeers.put("k", "v" + i)));
@@ -340,7 +341,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aPeerFarBehindGetsASnapshotAndGoesOn() throws Exception {
+    void laggingPeerCatchesUpFromSnapshot() throws Exception {
         peers = new TestPeers(dir.resolve("small"), 60, 20_000);
         List<RaftRegistry> all = peers.cluster(3);
         RaftRegistry one = all.get(0);
@@ -358,9 +359,8 @@ class RaftRegistryTest {
         }
         get(one.commit(TestPeers.put("k0", "last")));
 
-        // Alone it has no leader, so nothing comes before it is watched; the others must have cut their logs by then. A
-        // log is cut
-        // when something is written to it after a snapshot.
+        // Started alone, n3 has no leader, so it gets nothing before the watch is set. The others must have truncated
+        // their logs by then, which happens on the first write after a snapshot.
         for (String id : List.of("n1", "n2")) {
             until(id + " cut its log", () -> {
                 get(all.get(0).commit(TestPeers.put("k1", "more")));
@@ -464,7 +464,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aJoinOfADeadPeerEndsOnABusyRegistryAndListenersStillFollow() throws Exception {
+    void joinOfDeadPeerFailsUnderLoadAndListenersKeepFollowing() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
         RaftRegistry listener = peers.start(peers.joining("n2"));
         assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n2", peers.address("n2"))));
@@ -475,7 +475,7 @@ class RaftRegistryTest {
                 () -> listener.now().get("after").isPresent());
     }
 
-    /** Makes one attempt, during which the registry is never idle. */
+    /** Makes one attempt, under constant write load. */
     private static void failToAdd(RaftRegistry leader, String id, String address) throws Exception {
         AtomicBoolean triedOnce = new AtomicBoolean();
         CompletableFuture<?> adding =
@@ -500,7 +500,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aPeerThatGotTheWholeLogInAFailedAttemptIsAddedToAnIdleRegistry() throws Exception {
+    void peerWithCompleteLogIsAddedToIdleCluster() throws Exception {
         RaftRegistry one = peers.cluster(1).get(0);
         get(one.commit(TestPeers.put("k", "x")));
         RaftRegistry two = peers.start(peers.joining("n2"));
@@ -541,9 +541,9 @@ class RaftRegistryTest {
         List<WatchEvent> seen = Collections.synchronizedList(new ArrayList<>());
         one.watch("", seen::add);
         get(one.commit(TestPeers.put("k", "1")));
-        one.host().server().close(); // what Ratis does after a pause longer than its threshold
+        one.host().server().close(); // Ratis does this after a pause longer than its threshold.
         assertTrue(get(one.commit(TestPeers.put("k", "2"))).applied());
-        one.host().division().orElseThrow().close(); // what it does after a failure of the log or the state machine
+        one.host().division().orElseThrow().close(); // Ratis does this after a failure of the log or the state machine.
         assertTrue(get(one.commit(TestPeers.put("k", "3"))).applied());
         assertEquals(List.of("3"), values(get(one.current()).under("k")));
         until("three events", () -> seen.size() >= 3);
@@ -558,7 +558,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void withoutAMajorityTheOutcomeIsUnknownAndNobodyLeadsForLong() throws Exception {
+    void withoutMajorityOutcomeIsUnknownAndLeaderStepsDown() throws Exception {
         peers = new TestPeers(dir, 1_000, 4_000);
         peers.cluster(3);
         String leader = peers.leader();
@@ -606,7 +606,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void aPortInUseIsAnErrorAndNotTheEndOfTheProcess() throws Exception {
+    void portInUseFailsWithoutExitingTheJvm() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1"));
         RaftSettings second = RaftSettings.first("n2", peers.address("n1"), peers.group, dir.resolve("n2"));
         IOException e = assertThrows(IOException.class, () -> RaftRegistry.start(second));
@@ -616,7 +616,7 @@ class RaftRegistryTest {
     }
 
     @Test
-    void manyIndependentTransactionsAreUnderWayAtOnce() throws Exception {
+    void commitsManyTransactionsConcurrently() throws Exception {
         List<RaftRegistry> all = peers.cluster(3);
         List<CompletionStage<TxnResult>> writes = IntStream.range(0, 300)
                 .mapToObj(i -> all.get(i % 3).commit(TestPeers.put("k" + i, "")))

@@ -9,11 +9,14 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
-/** A registry peer as a process of its own, driven by lines: {@code VERB ID ARGUMENTS...}, answered {@code ID ANSWER}. */
+/**
+ * Runs a Raft peer as a separate process for tests. It reads lines of {@code VERB ID ARGUMENTS...} and responds with
+ * {@code ID ANSWER}.
+ */
 final class RegistryPeerMain {
     private RegistryPeerMain() {}
 
-    /** Arguments: peer id, address, group, folder, "first" or "joining", snapshot threshold. */
+    /** Arguments: peer id, address, group, directory, "first" or "joining", snapshot threshold. */
     public static void main(String[] args) throws Exception {
         UUID group = UUID.fromString(args[2]);
         RaftSettings settings = args[4].equals("first")

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three registry peers as processes, killed and stopped as machines kill and stop them. */
+/** Runs three Raft peers as processes, and kills or suspends them to simulate host failures. */
 class RegistryProcessTest {
     @TempDir
     Path dir;
@@ -74,7 +74,7 @@ class RegistryProcessTest {
         return peers.keySet().stream().filter(other -> !other.equals(id)).toList();
     }
 
-    /** Every request goes in twice, at two peers, so one that is lost with a peer is also a retry. */
+    /** Sends every request to two peers, so that each is also tested as a retry. */
     private List<CompletableFuture<String>> putTwice(int from, int until, List<String> at) {
         List<CompletableFuture<String>> answers = new ArrayList<>();
         for (int i = from; i < until; i++) {

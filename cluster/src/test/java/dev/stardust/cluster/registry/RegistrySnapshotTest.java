@@ -51,7 +51,7 @@ class RegistrySnapshotTest {
     }
 
     @Test
-    void theFileFormatDoesNotChangeUnnoticed() throws IOException {
+    void fileFormatIsStable() throws IOException {
         assertEquals(GOLDEN, HexFormat.of().formatHex(written()));
         RegistryState back = read(HexFormat.of().parseHex(GOLDEN));
         assertEquals(3, back.term());

@@ -16,7 +16,7 @@ import net.jqwik.api.domains.Domain;
 @Domain(net.jqwik.api.domains.DomainContext.Global.class)
 class RegistryStateModelTest {
     @Property(tries = 1000, seed = "1")
-    void everyHistoryGivesWhatTheNaiveModelGives(@ForAll List<Txn> history) {
+    void matchesTheReferenceModel(@ForAll List<Txn> history) {
         RegistryState state = RegistryState.EMPTY;
         NaiveRegistry naive = new NaiveRegistry();
         long index = 0;
@@ -32,7 +32,7 @@ class RegistryStateModelTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void whoFollowsTheEventsHoldsTheSameEntries(@ForAll List<Txn> history) {
+    void watchEventsReproduceTheEntries(@ForAll List<Txn> history) {
         RegistryState state = RegistryState.EMPTY;
         TreeMap<String, Entry> follower = new TreeMap<>();
         int i = 0;
@@ -52,7 +52,7 @@ class RegistryStateModelTest {
     }
 
     @Property(tries = 200, seed = "1")
-    void aStateReadBackFromItsSnapshotGoesOnTheSame(@ForAll List<Txn> history, @ForAll List<Txn> later)
+    void stateLoadedFromSnapshotBehavesTheSame(@ForAll List<Txn> history, @ForAll List<Txn> later)
             throws IOException {
         RegistryState state = RegistryState.EMPTY;
         long index = 0;
@@ -81,7 +81,7 @@ class RegistryStateModelTest {
     }
 
     @Property(tries = 500, seed = "1")
-    void transactionsSurviveTheirEncoding(@ForAll Txn txn) throws IOException {
+    void transactionsRoundTrip(@ForAll Txn txn) throws IOException {
         assertEquals(txn, TxnCodec.decode(TxnCodec.encode(txn)));
     }
 }

@@ -33,7 +33,7 @@ class RegistryStateTest {
     }
 
     @Test
-    void aWriteGetsTheNextRevisionAndKeepsItsCreation() {
+    void writeGetsNextRevisionAndKeepsCreateRevision() {
         assertEquals(new TxnResult(true, 1, 1), apply(new Op.Put("a", "1")));
         assertEquals(new TxnResult(true, 2, 1), apply(new Op.Put("a", "2"), new Op.Put("b", "x")));
         assertEquals(List.of(new Entry("a", "2", 1, 2, ""), new Entry("b", "x", 2, 2, "")), state.under(""));
@@ -115,7 +115,7 @@ class RegistryStateTest {
     }
 
     @Test
-    void anEndedLeaseTakesItsKeysWithIt() {
+    void endingLeaseDeletesItsKeys() {
         apply(new Op.LeaseRenew("l", 10), new Op.Put("a", "1", "l"), new Op.Put("b", "1", "l"), new Op.Put("c", "1"));
         apply(new Op.Put("b", "2"));
         apply(new Op.LeaseEnd("l", "why"));
@@ -134,7 +134,7 @@ class RegistryStateTest {
     }
 
     @Test
-    void aKeyOfADeadLeaseIsRefusedWhole() {
+    void putWithDeadLeaseFailsWholeTransaction() {
         assertEquals(new TxnResult(false, 0, 1), apply(new Op.Put("x", ""), new Op.Put("a", "1", "l")));
         assertEquals(
                 new TxnResult(false, 0, 1),
@@ -144,7 +144,7 @@ class RegistryStateTest {
     }
 
     @Test
-    void endingADeadLeaseTellsNobody() {
+    void endingDeadLeaseEmitsNoEvent() {
         apply(new Op.LeaseEnd("l", "why"));
         assertEquals(List.of(), events);
     }

@@ -5,7 +5,10 @@ import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.statemachine.StateMachine;
 
-/** Holds a peer's log before each sync, until closed. Ratis has no hook for that, but asks its state machine just then. */
+/**
+ * Simulates a stalled disk by blocking a peer's log before each sync, until closed. Ratis has no hook for that, but
+ * calls its state machine at that point.
+ */
 final class StalledLog implements AutoCloseable {
     private final CompletableFuture<Void> well = new CompletableFuture<>();
 

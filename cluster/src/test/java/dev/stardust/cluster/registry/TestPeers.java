@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/** Registry peers in this process, each with its own port and folder. */
+/** Runs Raft peers inside the test process, each with its own port and directory. */
 final class TestPeers implements AutoCloseable {
     final UUID group = UUID.randomUUID();
     final Map<String, RaftRegistry> running = new LinkedHashMap<>();
@@ -66,7 +66,7 @@ final class TestPeers implements AutoCloseable {
         running.remove(id).close();
     }
 
-    /** n1 makes the cluster, the others join one after the other. */
+    /** Starts a cluster: n1 creates it, and the others join one at a time. */
     List<RaftRegistry> cluster(int size) throws Exception {
         List<RaftRegistry> all = new ArrayList<>();
         all.add(start(first("n1")));
@@ -77,7 +77,7 @@ final class TestPeers implements AutoCloseable {
         return all;
     }
 
-    /** The running peer that leads, ready to decide. */
+    /** Waits for a ready leader and returns its id. */
     String leader() throws Exception {
         String[] leader = new String[1];
         Eventually.until("a leader is ready", () -> {

@@ -7,7 +7,7 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.Provide;
 import net.jqwik.api.domains.DomainContextBase;
 
-/** Transactions over few names, so that they meet. */
+/** Generates random transactions over few keys and leases, so that they conflict often. */
 final class TxnArbitraries extends DomainContextBase {
     private final Arbitrary<String> keys = Arbitraries.of("a", "a/b", "a/c", "b", "é/ü", "zz");
     private final Arbitrary<String> leases = Arbitraries.of("h1", "h2", "h3");

@@ -44,7 +44,7 @@ class TxnCodecTest {
             + "04" + "000000016c" + "00000003776879";
 
     @Test
-    void theLogFormatDoesNotChangeUnnoticed() throws IOException {
+    void logFormatIsStable() throws IOException {
         assertEquals(GOLDEN, HexFormat.of().formatHex(TxnCodec.encode(EVERYTHING)));
         assertEquals(EVERYTHING, TxnCodec.decode(HexFormat.of().parseHex(GOLDEN)));
         assertEquals(
@@ -98,13 +98,13 @@ class TxnCodecTest {
     }
 
     @Test
-    void whatBreaksALimitIsRefusedByName() {
-        refused("at most", new Op.Put("k", "v"), 5000);
+    void exceededLimitIsNamedInTheError() {
+        refused("the limit is", new Op.Put("k", "v"), 5000);
         refused("value of k", new Op.Put("k", "x".repeat(70_000)), 1);
         refused("key", new Op.Put("k".repeat(600), ""), 1);
         refused("empty key", new Op.Put("", ""), 1);
         refused("ttl", new Op.LeaseRenew("l", 0), 1);
-        refused("at most", new Op.Put("k", "x".repeat(60_000)), 30);
+        refused("the limit is", new Op.Put("k", "x".repeat(60_000)), 30);
         assertThrows(IllegalArgumentException.class, () -> TxnCodec.encode(new Txn("", List.of(), List.of())));
     }
 

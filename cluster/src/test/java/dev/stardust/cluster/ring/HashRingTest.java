@@ -25,7 +25,7 @@ class HashRingTest {
     }
 
     @Property(tries = 100, seed = "1")
-    void everyShardHasDistinctOwnersAsManyAsThereCanBe(
+    void everyShardHasTheMaximumOfDistinctOwners(
             @ForAll int seed,
             @ForAll @IntRange(min = 1, max = 12) int members,
             @ForAll @IntRange(min = 1, max = 5) int r) {
@@ -41,7 +41,7 @@ class HashRingTest {
     }
 
     @Property(tries = 100, seed = "1")
-    void aMemberThatJoinsOnlyTakesAndOneThatLeavesOnlyGives(
+    void joinOrLeaveMovesOnlyThatMembersShards(
             @ForAll int seed,
             @ForAll @IntRange(min = 2, max = 12) int members,
             @ForAll @IntRange(min = 1, max = 3) int r) {
@@ -74,7 +74,7 @@ class HashRingTest {
     }
 
     @Property(tries = 50, seed = "1")
-    void aWeightIsAShare(@ForAll int seed, @ForAll @IntRange(min = 1, max = 9) int weight) {
+    void shareIsProportionalToWeight(@ForAll int seed, @ForAll @IntRange(min = 1, max = 9) int weight) {
         RingSnapshot ring =
                 new RingSnapshot(1, 1, new TreeMap<>(Map.of("a" + seed, weight, "b" + seed, 1, "c" + seed, 1)));
         assertShare(HashRing.of(ring).shardsOf("a" + seed).size(), weight / (weight + 2.0));

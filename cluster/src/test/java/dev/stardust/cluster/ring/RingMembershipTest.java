@@ -15,7 +15,7 @@ class RingMembershipTest {
     }
 
     @Test
-    void theFirstMakesTheRingAndOthersGrowIt() {
+    void firstHostCreatesRingAndOthersJoinIt() {
         assertEquals(1, join("a", 1).epoch());
         assertEquals(2, join("b", 3).epoch());
         RingSnapshot ring = RingSnapshot.fromJson(
@@ -32,7 +32,7 @@ class RingMembershipTest {
     }
 
     @Test
-    void aChangeInBetweenIsNotLost() {
+    void concurrentChangeIsNotLost() {
         join("a", 1);
         registry.beforeNextCommit(() -> join("c", 1));
         RingSnapshot ring = join("b", 1);

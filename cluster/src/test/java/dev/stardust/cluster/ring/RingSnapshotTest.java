@@ -45,7 +45,7 @@ class RingSnapshotTest {
                 "{\"epoch\":1,\"replication\":1,\"members\":{\" \":1}}",
                 "{\"epoch\":1,\"replication\":1,\"members\":{\"a\":1}"
             })
-    void whatIsNoRingIsRefused(String json) {
+    void rejectsInvalidRing(String json) {
         assertThrows(IllegalArgumentException.class, () -> RingSnapshot.fromJson(json));
     }
 
@@ -60,7 +60,7 @@ class RingSnapshotTest {
     }
 
     @Test
-    void theViewTakesNewerRingsOnlyAndTellsThem() {
+    void viewAdoptsOnlyNewerRingsAndNotifiesListeners() {
         RingView view = new RingView();
         assertTrue(view.current().isEmpty());
         assertTrue(view.update(RING));

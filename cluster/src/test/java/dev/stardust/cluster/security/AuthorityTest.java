@@ -27,7 +27,7 @@ class AuthorityTest {
     }
 
     @Test
-    void aNodeBelievesThoseOfItsAuthorityAlone() throws IOException, CertificateException {
+    void nodeTrustsOnlyItsOwnCa() throws IOException, CertificateException {
         Credentials node = new Credentials(ours, "127.0.0.1", () -> now);
         node.trust()
                 .checkClientTrusted(
@@ -38,7 +38,7 @@ class AuthorityTest {
     }
 
     @Test
-    void aCertificateIsRenewedLongBeforeItEnds() {
+    void certificateIsRenewedLongBeforeExpiry() {
         AtomicReference<Instant> clock = new AtomicReference<>(now);
         Credentials node = new Credentials(ours, "127.0.0.1", clock::get);
         X509Certificate first = shown(node)[0];
@@ -49,7 +49,7 @@ class AuthorityTest {
     }
 
     @Test
-    void aJoinTokenIsGoodForItsClusterUntilItsTime() {
+    void joinTokenIsValidForItsClusterUntilExpiry() {
         JoinToken token =
                 JoinToken.parse(JoinToken.of(ours, now.plusSeconds(60)).text() + "\r\n");
         token.require(ours, now);
@@ -63,7 +63,7 @@ class AuthorityTest {
     }
 
     @Test
-    void anAuthorityOpensWithTheEnvelopeThatItWasSealedForAlone() throws IOException {
+    void onlyTheIntendedEnvelopeDecryptsTheCa() throws IOException {
         KeyEnvelope envelope = new KeyEnvelope();
         String sealed = KeyEnvelope.seal(ours, envelope.offer());
 

@@ -20,7 +20,7 @@ class FrameSealTest {
     }
 
     @Test
-    void whatIsSealedOpensAndNeverLooksTheSame() {
+    void ciphertextDecryptsAndNeverRepeats() {
         FrameSeal sender = new FrameSeal(SECRET);
         byte[] first = sealed(sender);
         byte[] opened = new byte[PLAIN.length];
@@ -31,7 +31,7 @@ class FrameSealTest {
     }
 
     @Test
-    void nothingElseOpens() {
+    void rejectsTamperedOrReplayedPayloads() {
         byte[] good = sealed(new FrameSeal(SECRET));
         byte[] room = new byte[good.length];
         FrameSeal receiver = new FrameSeal(SECRET);

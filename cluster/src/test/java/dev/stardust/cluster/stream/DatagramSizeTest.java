@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class DatagramSizeTest {
-    /** Ethernet, WireGuard, the least of IPv6, jumbo frames. */
+    /** Ethernet, WireGuard, the IPv6 minimum, jumbo frames. */
     @ParameterizedTest
     @CsvSource({"1500, 1440", "1420, 1344", "1280, 1216", "9000, 8928", "0, 512"})
     void aDatagramFitsWithItsHeaders(int mtu, int payload) {
@@ -17,7 +17,7 @@ class DatagramSizeTest {
     }
 
     @Test
-    void onlyOnThisHostItIsLarge() throws IOException {
+    void onlyLoopbackUsesLargeDatagrams() throws IOException {
         assertEquals(8192, DatagramSize.of(InetAddress.getLoopbackAddress(), 1500));
         assertEquals(1440, DatagramSize.of(InetAddress.getByName("192.0.2.1"), 1500));
     }

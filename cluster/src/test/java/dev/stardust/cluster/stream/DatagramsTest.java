@@ -51,13 +51,13 @@ class DatagramsTest {
     }
 
     @Test
-    void aBatchHasNoMoreDatagramsThanTheKernelCuts() {
+    void batchRespectsKernelSegmentLimit() {
         data(IntStream.generate(() -> 512).limit(100).toArray());
         assertEquals(64 * 512, Datagrams.batchEnd(frames, 0, frames.position(), 512));
     }
 
     @Test
-    void joinedDatagramsArePartedAtALossAnotherStreamPaddingAndAHeartbeat() {
+    void coalescedDatagramsAreSplitAtGapsOtherStreamsPaddingAndHeartbeats() {
         data(DATAGRAM, DATAGRAM);
         frame(HeaderFlyweight.HDR_TYPE_DATA, 1, 3 * DATAGRAM, DATAGRAM);
         frame(HeaderFlyweight.HDR_TYPE_DATA, 2, 4 * DATAGRAM, DATAGRAM);
@@ -72,7 +72,7 @@ class DatagramsTest {
     }
 
     @Test
-    void whateverIsReceivedARunEndsAfterItsStartAndInsideOfIt() {
+    void runEndStaysInBoundsForCorruptInput() {
         Random random = new Random(1);
         for (int round = 0; round < 20_000; round++) {
             frames.clear();

@@ -41,7 +41,7 @@ class FrameFlyweightTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void whatWasSealedIsReadWhereverItLies(
+    void frameRoundTripsAtAnyOffset(
             @ForAll @Size(max = 200) byte[] payload, @ForAll long sequence, @ForAll @IntRange(max = 70) int at) {
         byte[] bytes = sealed(FrameFlyweight.KIND_DATA, sequence, payload);
         UnsafeBuffer direct = new UnsafeBuffer(ByteBuffer.allocateDirect(300 + at));
@@ -64,7 +64,7 @@ class FrameFlyweightTest {
     }
 
     @Property(tries = 1000, seed = "1")
-    void noiseAndPiecesAreRefusedWithoutAnException(
+    void rejectsRandomAndTruncatedFramesWithoutException(
             @ForAll @Size(max = 120) byte[] noise, @ForAll @IntRange(max = 60) int cut) {
         assertNotEquals(Fault.NONE, wrap(noise));
         byte[] bytes = sealed(FrameFlyweight.KIND_DATA, 1, new byte[29]);
@@ -92,7 +92,7 @@ class FrameFlyweightTest {
     }
 
     @Example
-    void receiptsTravelWhole() {
+    void receiptsRoundTrip() {
         StreamReceipt receipt = new StreamReceipt(7, 1L << 40, -3);
         UnsafeBuffer buffer = new UnsafeBuffer(new byte[FrameFlyweight.HEADER_LENGTH + FrameFlyweight.RECEIPT_LENGTH]);
         FrameFlyweight.putReceipt(buffer, FrameFlyweight.HEADER_LENGTH, receipt);

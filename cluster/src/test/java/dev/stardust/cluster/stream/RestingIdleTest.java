@@ -10,7 +10,7 @@ class RestingIdleTest {
 
     private final RestingIdle idle = new RestingIdle(1, () -> {});
 
-    /** The shortest of some waits: a busy machine only lengthens them. */
+    /** Returns the shortest of several waits, because a busy host can only lengthen them. */
     private long shortestNs() {
         long shortest = Long.MAX_VALUE;
         for (int i = 0; i < 20; i++) {
@@ -22,7 +22,7 @@ class RestingIdleTest {
     }
 
     @Test
-    void restsOnceThereWasNothingToDoForLongAndIsAwakeAgainAfterWork() {
+    void sleepsLongerWhenIdleAndShorterAfterWork() {
         assertTrue(shortestNs() < REST_NS / 2);
         for (int i = 0; i < 1_000; i++) {
             idle.idle(0);

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class StreamBoundaryTest {
     @Test
-    void workersCanUseStreamsWithoutActorsAndRegistry() {
+    void streamsDoNotDependOnActorsOrClusterState() {
         noClasses()
                 .should()
                 .dependOnClassesThat()

@@ -3,13 +3,13 @@ package dev.stardust.cluster.stream;
 import java.nio.file.Path;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** The other process of a test: sends numbered frames on a session that is given by its arguments. */
+/** A child process for stream tests. It sends numbered frames on the session given in its arguments. */
 final class StreamChild {
     static final int FRAME_BYTES = 4096;
 
     private StreamChild() {}
 
-    /** Arguments: driver folder, own endpoint, frames, then the session. */
+    /** Arguments: driver directory, own endpoint, frame count, then the session's fields. */
     public static void main(String[] args) throws InterruptedException {
         StreamSession session = new StreamSession(
                 args[3],

@@ -80,7 +80,7 @@ class StreamTest {
     }
 
     @Test
-    void datagramsAreAsLargeAsTheDriverIsTold() {
+    void datagramsHaveTheConfiguredSize() {
         try (AeronDriver small = AeronDriver.start(folder.resolve("run-small/aeron"), 1440);
                 Aeron client = Aeron.connect(
                         new Aeron.Context().aeronDirectoryName(small.folder().toString()));
@@ -106,7 +106,7 @@ class StreamTest {
     }
 
     @Test
-    void aSenderLearnsWhenItsFramesWereTakenAndNotBefore() throws Exception {
+    void senderLearnsWhenFramesWereProcessed() throws Exception {
         try (StreamReceiver receiver = b.openReceiver();
                 StreamSender sender = a.openSender(receiver.session())) {
             sender.awaitConnected(WAIT_MS);
@@ -161,7 +161,7 @@ class StreamTest {
     }
 
     @Test
-    void aStreamThatHasReservedItsSpaceGoesOnWhenTheDiskIsFull() throws Exception {
+    void preallocatedStreamSurvivesFullDisk() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
         Path small = Files.createDirectory(folder.resolve("small"));
         run("mount", "-t", "tmpfs", "-o", "size=80m", "tmpfs", small.toString());
@@ -297,7 +297,7 @@ class StreamTest {
     }
 
     @Test
-    void aStrangerAtTheRightAddressIsIgnored() {
+    void ignoresFramesWithWrongToken() {
         try (StreamReceiver receiver = b.openReceiver();
                 Aeron stranger = Aeron.connect(
                         new Aeron.Context().aeronDirectoryName(driverA.folder().toString()))) {
@@ -359,7 +359,7 @@ class StreamTest {
     }
 
     @Test
-    void whatTheHandlerThrowsComesOutOfPoll() {
+    void pollRethrowsHandlerException() {
         try (StreamReceiver receiver = b.openReceiver();
                 StreamSender sender = a.openSender(receiver.session())) {
             sender.send(4, (buffer, offset) -> buffer.putInt(offset, 7), WAIT_MS);
@@ -377,7 +377,7 @@ class StreamTest {
     }
 
     @Test
-    void aFrameThatIsTooLargeIsRefusedAndTheStreamGoesOn() {
+    void rejectsOversizedFrameAndContinues() {
         try (StreamReceiver receiver = b.openReceiver();
                 StreamSender sender = a.openSender(receiver.session())) {
             int over = sender.maxPayloadBytes() + 1;
@@ -396,7 +396,7 @@ class StreamTest {
     }
 
     @Test
-    void receiptsGoBackOnAStreamOfTheOtherDirection() {
+    void receiptsReturnOnTheReverseStream() {
         try (StreamReceiver there = b.openReceiver();
                 StreamReceiver back = a.openReceiver();
                 StreamSender sender = a.openSender(there.session());
@@ -460,7 +460,7 @@ class StreamTest {
     }
 
     @Test
-    void aTransportOutlivesItsDriver() throws IOException {
+    void transportReconnectsAfterDriverRestart() throws IOException {
         Path aeron = folder.resolve("run-d/aeron");
         AeronDriver first = AeronDriver.start(aeron);
         try (StreamTransport d = StreamTransport.connect(aeron, freeEndpoint())) {

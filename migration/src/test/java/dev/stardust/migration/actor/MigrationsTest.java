@@ -40,12 +40,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What the actor adds to the cores, on the registry's real state. The other host is a probe. */
+/** Tests the migration actor against the real cluster state logic. A probe stands in for the other host. */
 final class MigrationsTest {
     private static final Attempt ATTEMPT = new Attempt("m1", "web", "a", "b", 1);
     private static final Duration PATIENCE = Duration.ofMinutes(1);
 
-    /** The commit is waited for hardly at all, everything else for long. */
+    /** A very short commit timeout; all other timeouts are long. */
     private static final MigrationLimits LIMITS =
             new MigrationLimits(500, 500, 60_000, 60_000, 50, 20, 20, 20, 60_000, 5, 3, 8, 1_000);
 
@@ -71,7 +71,7 @@ final class MigrationsTest {
     }
 
     @Test
-    void aGuestThatWasHandedOverGoesOnAtItsSourceOnlyOnceItsTargetIsRemoved() {
+    void handedOverGuestResumesOnSourceOnlyAfterTargetIsRemoved() {
         source.tell(new Migrations.Cancel("web", kit.system().ignoreRef()));
         for (int asked = 0; asked < 10; asked++) {
             await("ask");
@@ -88,7 +88,7 @@ final class MigrationsTest {
     }
 
     @Test
-    void whatANodeProcessHasProposedDoesNotApplyAfterItsSuccessorHasEntered() {
+    void staleTransactionDoesNotApplyAfterNodeRestart() {
         Txn open = registry.proposed.get(0);
         RegistryState again = applied(registry.before, List.of(entering("a")));
         assertTrue(registry.before.apply(1, Long.MAX_VALUE, open).result().applied());
@@ -126,7 +126,7 @@ final class MigrationsTest {
     private static final class OneVoter implements Registry {
         final List<Txn> proposed = new CopyOnWriteArrayList<>();
 
-        /** The state that the first proposal met. */
+        /** The state at the time of the first proposal. */
         volatile RegistryState before;
 
         private RegistryState state = RegistryState.EMPTY;

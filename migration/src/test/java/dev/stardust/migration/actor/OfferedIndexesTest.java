@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 final class OfferedIndexesTest {
-    /** Their index has two pieces. */
+    /** Enough pages for an index of two pieces. */
     private static final int PAGES = 9_000;
 
     @TempDir
@@ -44,7 +44,7 @@ final class OfferedIndexesTest {
     }
 
     @Test
-    void anIndexIsMadeOnceUntilItsFileChangesAndComesWhole() throws IOException {
+    void cachesIndexUntilFileChangesAndDownloadsItWhole() throws IOException {
         Index first = indexes.of("web", files);
         assertEquals(first, indexes.of("web", files));
         Path expected = folder.resolve("expected");
@@ -57,7 +57,7 @@ final class OfferedIndexesTest {
     }
 
     @Test
-    void aPartOfAnIndexIsNoneAndWhatIsAskedAmissIsEmpty() throws IOException {
+    void rejectsPartialIndexAndReturnsEmptyForBadRequests() throws IOException {
         Index index = indexes.of("web", files);
         assertThrows(
                 IOException.class,

@@ -17,7 +17,7 @@ final class PeerWireTest {
     private static final Attempt ATTEMPT = new Attempt("id-1", "vm", "a", "b", 3);
 
     @Test
-    void everyMessageComesOutAsItWentIn() throws IOException {
+    void everyMessageRoundTrips() throws IOException {
         for (PeerMessage message : List.of(
                 new PeerMessage.Offer(ATTEMPT, "{}"),
                 new PeerMessage.Accepted(ATTEMPT, "session"),
@@ -35,7 +35,7 @@ final class PeerWireTest {
     }
 
     @Test
-    void whatANewerVersionSendsIsDroppedNotMisread() {
+    void dropsUnknownMessages() {
         assertEquals(Optional.empty(), new PeerWire("teleport", ATTEMPT, "", false, "").message());
         assertEquals(Optional.empty(), new PeerWire("beat", ATTEMPT, "", false, "FOLDING").message());
         assertEquals(Optional.empty(), new PeerWire("offer", null, "", false, "").message());

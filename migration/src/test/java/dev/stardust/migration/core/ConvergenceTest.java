@@ -22,7 +22,7 @@ final class ConvergenceTest {
     }
 
     @Test
-    void goesOnBelowTheGoalWhileRoundsHalveAPauseThatIsStillFelt() {
+    void continuesBelowGoalWhileRoundsHalveTheDowntime() {
         assertEquals(Step.CONTINUE, decide(10, 9_000, 2_000).step());
         assertEquals(Step.FINAL, decide(10, 9_000, 2_000, 1_000).step());
         assertEquals(Step.FINAL, decide(10, 9_000, 500).step());
@@ -46,22 +46,22 @@ final class ConvergenceTest {
     }
 
     @Test
-    void goesOnWhileRoundsShrink() {
+    void continuesWhileRoundsShrink() {
         assertEquals(
                 Step.CONTINUE,
                 decide(10, 50_000, 40_000, 30_000, 20_000, 10_000).step());
     }
 
     @Test
-    void givesUpBeyondTheLimitAndSaysWhatToDo() {
+    void givesUpAboveLimitWithAdvice() {
         Convergence.Decision hopeless = decide(10, 90_000, 70_000, 50_000, 40_000, 30_000, 20_000);
         assertEquals(Step.GIVE_UP, hopeless.step());
         assertTrue(hopeless.reason().contains("round limit 6"), hopeless.reason());
-        assertTrue(hopeless.reason().contains("raise --max-downtime"), hopeless.reason());
+        assertTrue(hopeless.reason().contains("Raise --max-downtime"), hopeless.reason());
     }
 
     @Test
-    void aGuestThatWouldNotMoveIsSlowedMoreAfterEachRoundWithoutProgressUntilTheRestFits() {
+    void throttlesMoreAfterEachStalledRound() {
         Convergence patient = new Convergence(MigrationLimits.defaults().withDowntimeLimit(100));
         List<RoundStats> rounds = new ArrayList<>();
         List<Integer> percents = new ArrayList<>();
@@ -71,17 +71,20 @@ final class ConvergenceTest {
             percents.add(slowing == null ? 0 : slowing.percent());
         }
         assertEquals(List.of(0, 0, 0, 50, 50, 75, 90, 97), percents);
-        assertEquals(50, patient.decide(rounds).slowing().holdMs(), "never longer at once than it may stand still");
+        assertEquals(50, patient.decide(rounds).slowing().holdMs(), "a single pause stays within the downtime limit");
 
         rounds.add(round(9, 1_000, 10_000, 9_000));
         assertEquals(Step.FINAL, patient.decide(rounds).step());
 
         rounds.set(8, round(9, 1_000, 10_000, 30_000));
         assertEquals(Step.GIVE_UP, patient.decide(rounds).step());
-        assertTrue(patient.decide(rounds).reason().contains("nor with its guest slowed"));
+        assertTrue(patient.decide(rounds).reason().contains("even with the guest throttled"));
     }
 
-    /** Rounds of 1,000 pages that take {@code microsPerPage} each and leave so many dirty ones. */
+    /**
+     * Decides after rounds of 1,000 pages that take {@code microsPerPage} each and leave the given numbers of dirty
+     * pages.
+     */
     private Convergence.Decision decide(long microsPerPage, long... dirtyAfter) {
         List<RoundStats> rounds = new ArrayList<>();
         for (long dirty : dirtyAfter) {

@@ -15,7 +15,7 @@ final class MigrationRecordTest {
     private static final Attempt ATTEMPT = new Attempt("id-1", "web", "A", "B", 7);
 
     @Example
-    void valuesKeepTheirText() {
+    void jsonFormatIsStable() {
         assertEquals(
                 "{\"attempt\":\"id-1\",\"source\":\"A\",\"target\":\"B\",\"epoch\":7,\"state\":\"open\"}",
                 new MigrationRecord(ATTEMPT, MigrationRecord.State.OPEN).toJson());
@@ -23,7 +23,7 @@ final class MigrationRecordTest {
     }
 
     @Property(seed = "1")
-    void readsWhatItWrites(
+    void recordsRoundTrip(
             @ForAll @StringLength(min = 1, max = 20) String id,
             @ForAll @StringLength(min = 1, max = 20) String host,
             @ForAll @LongRange(min = 0) long epoch,
@@ -35,7 +35,7 @@ final class MigrationRecordTest {
     }
 
     @Property(seed = "1")
-    void refusesAnythingElseWithAnError(@ForAll String text) {
+    void rejectsInvalidText(@ForAll String text) {
         assertThrows(IllegalArgumentException.class, () -> MigrationRecord.parse("web", text));
         assertThrows(IllegalArgumentException.class, () -> Placement.parse("web", text));
     }

@@ -15,7 +15,7 @@ final class MigrationRoutingTest {
     private static final MigrationRecord COMMITTED = new MigrationRecord(ATTEMPT, MigrationRecord.State.COMMITTED);
 
     @Test
-    void messagesWithoutACoreMakeATargetOrAreDropped() {
+    void messagesWithoutStateMachineCreateTargetOrAreDropped() {
         assertEquals(Route.NEW_TARGET, MigrationRouting.route(new PeerMessage.Offer(ATTEMPT, "{}"), false));
         assertEquals(Route.RECOVER_TARGET, MigrationRouting.route(new PeerMessage.Ask(ATTEMPT), false));
         assertEquals(Route.DROP, MigrationRouting.route(new PeerMessage.Running(ATTEMPT), false));
@@ -23,14 +23,14 @@ final class MigrationRoutingTest {
     }
 
     @Test
-    void theEndOfAnAttemptWakesItsTargetAndNotItsSource() {
+    void abortMessageRecoversTargetButNotSource() {
         PeerMessage aborted = new PeerMessage.Aborted(ATTEMPT, "taken back");
         assertEquals(Route.RECOVER_TARGET, MigrationRouting.route("B", aborted, false));
         assertEquals(Route.DROP, MigrationRouting.route("A", aborted, false));
     }
 
     @Test
-    void onlyWhatWasLeftBehindIsRecovered() {
+    void recoversOnlyUnfinishedMigrations() {
         assertEquals(Recovery.SOURCE, need("A", COMMITTED, Kind.PAUSED));
         assertEquals(Recovery.SOURCE, need("A", OPEN, Kind.RUNNING));
         assertEquals(Recovery.SOURCE, need("A", OPEN, Kind.NONE));

@@ -38,7 +38,7 @@ final class MigrationSimulationTest {
     }
 
     @Test
-    void withoutFaultsEveryMigrationMoves() {
+    void everyMigrationSucceedsWithoutFaults() {
         for (long seed = 0; seed < 50; seed++) {
             Map<String, Integer> seen = new SimWorld(seed, SimFaults.none(), Mutant.NONE, false).run();
             assertEquals(2, seen.getOrDefault("finished MOVED", 0), "seed " + seed + ": both sides say moved");
@@ -48,7 +48,7 @@ final class MigrationSimulationTest {
 
     @ParameterizedTest
     @EnumSource(value = Mutant.class, mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    void aBrokenRuleIsNoticed(Mutant mutant) {
+    void simulationDetectsEveryMutant(Mutant mutant) {
         for (long seed = 0; seed < SEEDS; seed++) {
             try {
                 new SimWorld(seed, null, mutant, false).run();

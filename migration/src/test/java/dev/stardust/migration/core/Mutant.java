@@ -4,9 +4,9 @@ import dev.stardust.cluster.registry.Txn;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Deliberate breaches of the rules, each of which the simulation must notice. */
+/** Deliberate violations of the migration protocol. The simulation must detect each of them. */
 enum Mutant {
-    /** The real thing. */
+    /** The unmodified protocol. */
     NONE,
 
     /** The source resumes its guest when it proposes the abort, not when it sees it applied. */
@@ -34,7 +34,7 @@ enum Mutant {
         }
     },
 
-    /** The source calls the attempt off although it has handed the guest over. */
+    /** The source aborts the attempt although it has handed the guest over. */
     SOURCE_FORGETS_THE_HANDOVER {
         @Override
         Event event(MigrationCore core, Event event) {
@@ -42,7 +42,7 @@ enum Mutant {
         }
     },
 
-    /** The target calls the attempt off although it runs the guest. */
+    /** The target aborts the attempt although it runs the guest. */
     TARGET_FORGETS_THE_HANDOVER {
         @Override
         Event event(MigrationCore core, Event event) {
@@ -50,7 +50,7 @@ enum Mutant {
         }
     },
 
-    /** The source takes a target that is slow for dead. */
+    /** The source treats a slow target as dead. */
     SILENCE_TAKEN_FOR_DEATH {
         @Override
         Event event(MigrationCore core, Event event) {
@@ -74,7 +74,7 @@ enum Mutant {
         }
     },
 
-    /** The source takes back when the target is slow to report, without its word. */
+    /** The source takes the VM back from a slow target without its confirmation. */
     SOURCE_TAKES_BACK_UNCONFIRMED {
         @Override
         Event event(MigrationCore core, Event event) {
@@ -87,7 +87,7 @@ enum Mutant {
         }
     },
 
-    /** The commit does not ask whether the attempt is still open. */
+    /** The commit does not check that the attempt is still open. */
     COMMIT_WITHOUT_CONDITIONS {
         @Override
         Txn txn(Txn txn) {
@@ -95,7 +95,7 @@ enum Mutant {
         }
     },
 
-    /** The abort does not ask whether the attempt is still open. */
+    /** The abort does not check that the attempt is still open. */
     ABORT_WITHOUT_CONDITIONS {
         @Override
         Txn txn(Txn txn) {
@@ -114,7 +114,7 @@ enum Mutant {
         }
     },
 
-    /** A proposer takes silence for success. */
+    /** A proposer treats an unknown outcome as success. */
     UNKNOWN_TAKEN_FOR_APPLIED {
         @Override
         Event event(MigrationCore core, Event event) {
@@ -122,7 +122,7 @@ enum Mutant {
         }
     },
 
-    /** The source does not look whether its abort applied. */
+    /** The source does not check whether its abort applied. */
     REFUSED_ABORT_TAKEN_FOR_APPLIED {
         @Override
         Event event(MigrationCore core, Event event) {
@@ -134,7 +134,7 @@ enum Mutant {
         }
     },
 
-    /** The host does not remember over its death that a guest was started. */
+    /** After a crash, the host forgets that a guest was started. */
     START_IS_NOT_WRITTEN_DOWN {
         @Override
         boolean forgetsStarts() {
@@ -142,7 +142,7 @@ enum Mutant {
         }
     },
 
-    /** After a power cut the host believes that no guest was started whose mark it does not find. */
+    /** After a power failure, the host assumes that a guest without a start marker was never started. */
     MARKS_OF_AN_OLDER_BOOT_ARE_TRUSTED {
         @Override
         boolean trustsOlderBoots() {
@@ -150,7 +150,7 @@ enum Mutant {
         }
     },
 
-    /** A restarted target says that it has no copy before it has looked. */
+    /** A restarted target reports that it has no copy without checking. */
     TARGET_SAYS_GONE_UNSEEN {
         @Override
         List<Effect> effects(MigrationCore core, Event event, List<Effect> effects) {

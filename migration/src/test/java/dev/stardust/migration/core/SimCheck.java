@@ -5,11 +5,14 @@ import dev.stardust.vm.catalog.Placement;
 import java.util.List;
 import java.util.Optional;
 
-/** What must hold at every step and at the end. It looks at the copies and the registry, never into a core. */
+/**
+ * Checks the migration simulation's invariants after every step and at the end. It inspects only the VM copies and the
+ * cluster state, never the state machines.
+ */
 final class SimCheck {
     private final SimWorld world;
 
-    /** How far the guest has come, wherever it ran. */
+    /** The guest's progress, on whichever host it ran. */
     private long version;
 
     private boolean alive = true;
@@ -22,16 +25,16 @@ final class SimCheck {
     }
 
     /**
-     * Lets a running guest work a little and checks.
+     * Advances a running guest and checks the invariants.
      *
-     * @param killed whether the step was a kill, which alone may lose the VM
+     * @param killed whether the step was a kill; only a kill may lose the VM
      */
     void afterStep(boolean killed) {
         if (killed
                 && last != null
                 && last.aheadFrom >= 0
                 && !copies(Kind.RUNNING).contains(last)) {
-            // The only way back that a guest may take: it died before anything of its run was made durable.
+            // The only allowed loss of progress: the guest died before any of its run on the target became durable.
             version = last.aheadFrom;
             last = null;
             world.count("goes on from its pause");
@@ -82,7 +85,7 @@ final class SimCheck {
                 .toList();
     }
 
-    /** Whether a complete copy is left that the rules let run, now or later. */
+    /** Whether a complete copy remains that the protocol allows to run, now or later. */
     private boolean recoverable() {
         Placement placement = world.placement();
         SimMachine owned = world.worker(placement.host()).machine;
@@ -98,7 +101,7 @@ final class SimCheck {
         return kept != null && kept.kind == Kind.PAUSED && kept.version == version;
     }
 
-    /** The commit was on its way when the power of the target's machine was cut: docs/internals/decisions.md. */
+    /** Whether the target lost power while the commit was in flight: see docs/internals/decisions.md. */
     private boolean lostByPower() {
         return committed()
                 .filter(a -> world.worker(a.target()).assumesStarted(a))

@@ -3,7 +3,7 @@ package dev.stardust.migration.core;
 import java.util.PriorityQueue;
 import java.util.Random;
 
-/** Simulated time: what is due first happens first, ties in the order they were asked for. */
+/** A simulated clock that runs tasks in order of their due time, and ties in order of submission. */
 final class SimClock {
     private final PriorityQueue<Task> queue = new PriorityQueue<>();
     private final Random random;
@@ -29,7 +29,7 @@ final class SimClock {
         queue.add(new Task(now + delayMs, sequence++, action));
     }
 
-    /** Does the next thing; false when there is none before the deadline. */
+    /** Runs the next task. Returns false if none is due before the deadline. */
     boolean step(long deadlineMs) {
         Task task = queue.peek();
         if (task == null || task.at() > deadlineMs) {

@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** What goes wrong in one history, drawn from its seed. */
+/** The faults to inject into one simulation run, derived from its seed. */
 final class SimFaults {
-    /** Nothing new goes wrong after this. */
+    /** No new faults start after this time. */
     static final long HEAL_MS = 16_000;
 
     private static final List<MigrationPhase> AROUND_THE_COMMIT =
@@ -14,23 +14,23 @@ final class SimFaults {
 
     /** What a kill takes down. */
     enum Victim {
-        /** The node process; its workers live. */
+        /** The node process; its workers survive. */
         NODE,
         /** The node process and its workers. */
         HOST,
-        /** A worker process; its node lives. */
+        /** A worker process; its node survives. */
         WORKER,
-        /** The machine: as HOST, and what was not on stable storage is lost. */
+        /** A power failure: like HOST, and unsynced data is lost. */
         POWER
     }
 
-    /** A kill, {@code delayMs} after a core on any host (or on that of one role) has entered the phase. */
+    /** A kill {@code delayMs} after a state machine enters the phase. */
     record PhaseKill(Victim victim, boolean source, boolean killSource, MigrationPhase phase, long delayMs) {}
 
-    /** A kill at a time. */
+    /** A kill at a fixed time. */
     record TimedKill(Victim victim, int host, long atMs) {}
 
-    /** A window in which the registry, or the link between two hosts, is dead. */
+    /** A period in which the cluster state, or the link between two hosts, is unavailable. */
     record Window(int host, int otherHost, long fromMs, long toMs) {}
 
     double loss;

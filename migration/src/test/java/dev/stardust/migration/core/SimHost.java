@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 
-/** A node process: hosts at most one core, as the actors do, by {@link MigrationRouting}. */
+/**
+ * A simulated node process. Like the real actor, it runs at most one migration state machine, chosen by {@link
+ * MigrationRouting}.
+ */
 final class SimHost {
     private static final long SWEEP_MS = 1_000;
 
@@ -137,7 +140,7 @@ final class SimHost {
         }
     }
 
-    /** Brings answers to the core that asked, if its process and it still live. */
+    /** Delivers responses to the requesting state machine, if it and its process still exist. */
     private Consumer<Event> toThisCore() {
         MigrationCore asker = core;
         return event -> {

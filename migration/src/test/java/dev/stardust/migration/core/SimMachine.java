@@ -1,23 +1,26 @@
 package dev.stardust.migration.core;
 
-/** One copy of the guest on one host. Its memory is a number: how far the guest has come. */
+/** One simulated copy of the guest on one host. Its memory is a counter of the guest's progress. */
 final class SimMachine {
     MachineReport.Kind kind;
     Attempt tag;
     long epoch;
     long version;
 
-    /** Of an incoming copy: what the source connects to, whether the stream broke, how many rounds came. */
+    /** For an incoming copy: its stream session, whether the stream broke, and how many rounds arrived. */
     String session = "";
 
     boolean broken;
     int rounds;
     boolean finalCame;
 
-    /** Of either copy: whether the source has let the target run the guest. */
+    /** Whether the source has allowed the target to run the guest. */
     boolean handedOver;
 
-    /** Of an incoming copy: whether its stream was ended; where it began if it runs ahead of the commit, else -1. */
+    /**
+     * For an incoming copy: whether its stream was stopped, and the version from which it runs ahead of the commit, or
+     * -1.
+     */
     boolean stopped;
 
     long aheadFrom = -1;

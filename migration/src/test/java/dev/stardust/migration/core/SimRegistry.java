@@ -12,8 +12,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * The registry as its users see it: linearizable, each request id applied once, but slow, stalled while it has no
- * leader, and silent about what became of a transaction that may still be on its way.
+ * A simulated cluster state store. It is linearizable and applies each request id once, but it is slow, stalls without
+ * a leader, and may leave a transaction's outcome unknown.
  */
 final class SimRegistry {
     private final SimClock clock;
@@ -23,7 +23,7 @@ final class SimRegistry {
     private final Map<String, Event.TxnDone> answers = new HashMap<>();
     private long revision;
 
-    /** What a copy that lags may still say. */
+    /** The values that a stale local read may return. */
     private final Map<String, Entry> former = new HashMap<>();
 
     SimRegistry(SimClock clock, SimFaults faults, Mutant mutant) {
@@ -100,7 +100,7 @@ final class SimRegistry {
             answers.remove(txn.requestId());
         }
         if (txn.requestId().contains("/abort/") && succeeded.getAsBoolean()) {
-            // The actor makes that a condition of all transactions; the rules need it of aborts alone.
+            // The actor adds this condition to all transactions, but the protocol needs it only for aborts.
             return new Event.TxnDone(txn.requestId(), false, revision);
         }
         return answers.computeIfAbsent(txn.requestId(), id -> {

@@ -6,7 +6,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** The worker processes of one host and its files: they outlive its node process. */
+/** The simulated worker processes and files of one host, which survive a crash of its node process. */
 final class SimWorker {
     private final SimWorld world;
     private final String host;
@@ -17,7 +17,7 @@ final class SimWorker {
     /** Those of {@code started} that are not yet on stable storage. */
     private final Set<String> unsynced = new HashSet<>();
 
-    /** Those of {@code started} that a power cut made so: nobody knows whether they were. */
+    /** The entries of {@code started} that are only assumed, because of a power failure. */
     private final Set<String> assumed = new HashSet<>();
 
     SimMachine machine;
@@ -37,7 +37,7 @@ final class SimWorker {
         return started.contains(attempt.id());
     }
 
-    /** Whether a power cut took a copy that had not run, and the rules must take it for started. */
+    /** Whether a power failure destroyed a copy that had not run, so that the protocol must assume that it started. */
     boolean assumesStarted(Attempt attempt) {
         return assumed.contains(attempt.id());
     }
@@ -51,8 +51,8 @@ final class SimWorker {
     }
 
     /**
-     * Marks of started guests that were not synced are lost. The record of a guest on its way in is on stable storage
-     * and of another boot now: it counts as started.
+     * Loses unsynced start markers. The record of an incoming guest is durable and now belongs to an earlier boot, so
+     * it counts as started.
      */
     void cutPower() {
         if (world.mutant.trustsOlderBoots()) {
@@ -76,7 +76,7 @@ final class SimWorker {
         return new MachineReport(machine.kind, Optional.ofNullable(machine.tag));
     }
 
-    /** Does a command; {@code answer} drops what comes for a dead node process. */
+    /** Executes a command. {@code answer} drops responses to a dead node process. */
     void run(WorkerCommand command, Consumer<Event> answer) {
         if (!(command instanceof WorkerCommand.Inspect)) {
             operation++;
@@ -175,7 +175,8 @@ final class SimWorker {
         machine.kind = Kind.PAUSED;
         answer.accept(new Event.GuestPaused());
         later(1, 60, () -> {
-            // Not to older hosts, nor with replicated volumes. The stream may break after that.
+            // There is no handover to older hosts or with replicated volumes. The stream may still break after a
+            // handover.
             machine.handedOver = world.clock.chance(0.6);
             Optional<SimMachine> incoming = incoming(c.attempt());
             if (incoming.isEmpty()
@@ -191,7 +192,7 @@ final class SimWorker {
                 incoming.get().finalCame = true;
                 world.worker(c.attempt().target()).onFinal.run();
             }
-            // All bytes may have come though the sender never learns it.
+            // All data may have arrived without the sender learning of it.
             later(0, 30, () -> {
                 if (world.workerFails()) {
                     fail.accept("the last acknowledgement was lost");
@@ -227,7 +228,7 @@ final class SimWorker {
         return attempt.source().equals(host) ? machine.handedOver : machine.kind == Kind.RUNNING;
     }
 
-    /** What a worker does by itself, whatever became of its node. */
+    /** The worker resumes the guest on its own, even if its node has died. */
     private void takeOver(SimMachine receiving) {
         world.clock.after(world.clock.between(1, world.workerFails() ? 3_000 : 40), () -> {
             if (machine == receiving && !receiving.stopped) {

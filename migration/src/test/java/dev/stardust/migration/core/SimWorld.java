@@ -9,7 +9,10 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 
-/** One VM, three hosts, a registry, a network, and what goes wrong; a seed tells it all. */
+/**
+ * A deterministic migration simulation of one VM, three hosts, the cluster state, a network and faults, all derived
+ * from a seed.
+ */
 final class SimWorld {
     static final String VM = "vm";
     private static final long END_MS = 60_000;
@@ -41,7 +44,10 @@ final class SimWorld {
         this.check = new SimCheck(this);
     }
 
-    /** Runs the history to its end and returns what happened how often; throws {@link AssertionError} at a breach. */
+    /**
+     * Runs the simulation and returns how often each event occurred. Throws {@link AssertionError} if an invariant is
+     * violated.
+     */
     Map<String, Integer> run() {
         registry.put(Placement.key(VM), new Placement("A", 1).toJson());
         worker("A").machine = new SimMachine(MachineReport.Kind.RUNNING, null, 1);
@@ -107,7 +113,7 @@ final class SimWorld {
                         && ((w.host() == a && w.otherHost() == b) || (w.host() == b && w.otherHost() == a)));
     }
 
-    /** Starts a migration where the VM lives, if it runs and nothing else is going on; tries again later. */
+    /** Starts a migration on the VM's host if the VM is running and idle, and tries again later. */
     private void migrate() {
         if (attempts >= faults.migrations || clock.nowMs() > SimFaults.HEAL_MS - 4_000) {
             return;

@@ -28,7 +28,7 @@ final class KeyedHasherTest {
     }
 
     @Test
-    void aHashIsWhatTheFormatSays() {
+    void hashMatchesTheSpecification() {
         TestPages pages = new TestPages(70);
         Random random = new Random(1);
         IntStream.range(0, 70).forEach(page -> pages.write(random, page, null));
@@ -64,7 +64,7 @@ final class KeyedHasherTest {
     }
 
     @Test
-    void eachByteOfAPageCountsAndSoDoesTheKey() {
+    void hashDependsOnEveryByteAndTheKey() {
         TestPages pages = new TestPages(Pages.SIZE + 1);
         for (int at = 0; at < Pages.SIZE; at++) {
             pages.buffer.putByte(at * Pages.SIZE + at, (byte) 0x80);

@@ -36,7 +36,7 @@ final class KnownPagesTest {
         return pages;
     }
 
-    /** The source has 250 pages that the target holds, anywhere, and 50 of its own. */
+    /** The source has 250 pages that the target has somewhere, and 50 other pages. */
     private Path index() throws IOException {
         List<Path> files = new ArrayList<>();
         for (TestPages pages : held) {
@@ -73,7 +73,7 @@ final class KnownPagesTest {
     }
 
     @Test
-    void pagesThatTheTargetHasInAnyFileAtAnyPlaceAreNotSent() throws IOException {
+    void skipsPagesThatTheTargetHasInAnyFile() throws IOException {
         RoundCounts counts = send(index(), held);
         assertEquals(50, counts.sentPages());
         assertEquals(250, counts.samePages());
@@ -81,14 +81,14 @@ final class KnownPagesTest {
     }
 
     @Test
-    void theTargetRefusesPagesOfFilesThatItHasNotOrBehindTheirEnds() throws IOException {
+    void rejectsReferencesToMissingFilesOrPastTheirEnd() throws IOException {
         Path index = index();
         assertThrows(PageFrameException.class, () -> send(index, held.subList(0, 1)));
         assertThrows(PageFrameException.class, () -> send(index, List.of(held.get(1), held.get(1))));
     }
 
     @Test
-    void anIndexOfAnyBytesSparesNothingAndOneOfAWrongLengthIsRefused() throws IOException {
+    void garbageIndexSkipsNoPagesAndWrongLengthIsRejected() throws IOException {
         Path index = index();
         for (int entries : new int[] {1, 2, 3, 1_000}) {
             byte[] bytes = new byte[24 * entries];
@@ -103,7 +103,10 @@ final class KnownPagesTest {
         }
     }
 
-    /** Sends a memory of which so many first pages are touched to a target that has the older one; null if that cannot begin as it. */
+    /**
+     * Sends a memory whose first {@code touchedPages} are touched to a target that has an older copy. Returns null if
+     * the target cannot start from that copy.
+     */
     private RoundCounts sendBack(TestPages older, int touchedPages) throws IOException {
         KeyedHasher hasher = KeyedHasher.random();
         Path index = folder.resolve("index");
@@ -132,7 +135,7 @@ final class KnownPagesTest {
     }
 
     @Test
-    void aTargetThatBeginsAsTheOlderCopyIsToldWhatHasChangedOrMovedOrIsGone() throws IOException {
+    void targetStartingFromOlderCopyGetsOnlyDifferences() throws IOException {
         TestPages older = randomPages(PAGES);
         source.buffer.putBytes(0, older.all(), 0, 290 * Pages.SIZE);
         source.buffer.putBytes(0, randomPages(20).all());
@@ -151,7 +154,7 @@ final class KnownPagesTest {
     }
 
     @Test
-    void noTargetBeginsAsACopyOfWhichMuchIsGoneOrThatIsLongerThanTheMemory() throws IOException {
+    void doesNotStartFromStaleOrOversizedCopy() throws IOException {
         assertNull(sendBack(randomPages(PAGES), 200));
         assertNull(sendBack(randomPages(PAGES + 1), PAGES));
     }

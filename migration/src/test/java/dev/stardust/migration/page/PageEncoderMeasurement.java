@@ -6,8 +6,8 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import java.util.Random;
 
 /**
- * Prints how fast a core encodes and applies a 256 MiB memory; no test. Half of the memory is filled, the first half of
- * each of its pages random, as the migration benchmark does.
+ * A benchmark that prints how fast one CPU core encodes and applies a 256 MiB memory. As in the migration benchmark,
+ * half of the pages are used, and the first half of each is random.
  */
 public final class PageEncoderMeasurement {
     private static final int PAGES = 65_536;

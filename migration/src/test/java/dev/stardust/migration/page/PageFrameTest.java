@@ -29,7 +29,7 @@ final class PageFrameTest {
     private static final int BLOCKS = 16;
     private static final byte[] GUARD = guard();
 
-    /** Reading a frame of this version must work for ever: change the version when this test has to change. */
+    /** Frames of this version must stay readable. If this test has to change, increase the format version. */
     @Example
     void goldenFrames() {
         TestPages source = new TestPages(PAGES);
@@ -69,7 +69,7 @@ final class PageFrameTest {
     }
 
     @Property(tries = 200, seed = "1")
-    void aCutFrameIsNoticed(@ForAll @IntRange(min = 0, max = 4_000) int length) {
+    void rejectsTruncatedFrame(@ForAll @IntRange(min = 0, max = 4_000) int length) {
         TestPages source = new TestPages(PAGES);
         source.write(new Random(2), 5, null);
         source.buffer.putByte(0, (byte) 1);
@@ -78,7 +78,7 @@ final class PageFrameTest {
     }
 
     @Property(tries = 1_000, seed = "1")
-    void hostileEntriesNeverReachOutside(
+    void invalidEntriesNeverWriteOutOfBounds(
             @ForAll("hostile") List<Hostile> entries,
             @ForAll @IntRange(min = 0, max = 5) int pieces,
             @ForAll @IntRange(min = 0, max = 3) int flags,
@@ -94,7 +94,7 @@ final class PageFrameTest {
         new Random(seed).nextBytes(noise);
         frame.buffer().putBytes(frame.dataOffset(entries.size()), noise);
         int length = frame.seal(PageFrameFlyweight.TYPE_PAGES, flags, 0, entries.size(), data, data);
-        // One page of guard on both sides, and a memory between them.
+        // The memory, with a guard page on each side.
         TestPages arena = new TestPages(PAGES + 2);
         arena.buffer.setMemory(0, Pages.SIZE, (byte) 0x5a);
         arena.buffer.setMemory((PAGES + 1) * Pages.SIZE, Pages.SIZE, (byte) 0x5a);
@@ -115,7 +115,7 @@ final class PageFrameTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void noiseBehindAGoodHeaderIsRefusedOrHarmless(
+    void randomBodyWithValidHeaderIsRejectedOrHarmless(
             @ForAll @IntRange(min = 0, max = 255) int type, @ForAll @Size(max = 100) byte[] body) {
         PageFrameFlyweight frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);
         frame.buffer().putBytes(PageFrameFlyweight.HEADER_LENGTH, body);
@@ -143,7 +143,7 @@ final class PageFrameTest {
     }
 
     @Example
-    void aRoundThatDoesNotAddUpIsRefused() {
+    void rejectsRoundWithWrongCounts() {
         TestPages source = new TestPages(PAGES);
         source.buffer.putByte(0, (byte) 1);
         List<byte[]> frames = frames(source, PageCompression.NONE, new byte[0]);
@@ -153,10 +153,10 @@ final class PageFrameTest {
         String message = assertThrows(PageFrameException.class, () -> applier(new TestPages(PAGES))
                         .apply(end.buffer(), 0, length))
                 .getMessage();
-        assertTrue(message.contains("does not add up"), message);
+        assertTrue(message.contains("do not match"), message);
     }
 
-    /** An entry as an enemy would write it: mostly near the limits. */
+    /** A malicious entry, mostly with values near the limits. */
     record Hostile(int kind, int disk, int first, int run, int source) {}
 
     @Provide

@@ -98,7 +98,7 @@ final class PageStreamTest {
     }
 
     @Example
-    void nothingIsSentForWhatTheTargetHolds() {
+    void skipsPagesThatTheTargetAlreadyHas() {
         TestPages base = base(new Random(1), 1_000);
         TestPages source = new TestPages(1_000);
         source.buffer.putBytes(0, base.all());
@@ -111,7 +111,7 @@ final class PageStreamTest {
     }
 
     @Example
-    void aPageThatIsEncodedTwiceInARoundEndsAsItWasLast() {
+    void pageEncodedTwiceInOneRoundKeepsLatestContent() {
         TestPages source = new TestPages(1);
         TestPages target = new TestPages(1);
         DirtyBitmap page = new DirtyBitmap(1);

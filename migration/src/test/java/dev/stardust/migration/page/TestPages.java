@@ -32,7 +32,7 @@ final class TestPages {
         return all;
     }
 
-    /** A page of one of the kinds that memories are made of: zero, base, one of a few alike, half random, random. */
+    /** Writes a random kind of page: zero, base, duplicate, half random or random. */
     void write(Random random, int number, TestPages base) {
         switch (random.nextInt(6)) {
             case 0 -> put(number, new byte[Pages.SIZE]);

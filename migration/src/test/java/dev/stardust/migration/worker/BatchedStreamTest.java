@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Drivers that have the kernel cut and join datagrams, with each other and with those that do not. */
+/** Tests streams between media drivers with and without UDP segmentation and receive offload. */
 @Timeout(120)
 class BatchedStreamTest {
 
@@ -48,11 +48,11 @@ class BatchedStreamTest {
     @TempDir
     Path folder;
 
-    /** Linux cuts nothing for a socket without checksums. */
+    /** Linux does not segment for a socket without checksums. */
     private boolean refused;
 
     @Test
-    void whereBatchesAreRefusedDatagramsGoOneByOne() throws Exception {
+    void fallsBackToSingleDatagramsWhenBatchesAreRefused() throws Exception {
         refused = true;
         carry(true, true, freePort(), StreamTransport.DEFAULT_MTU_BYTES, UnaryOperator.identity());
     }
@@ -64,7 +64,7 @@ class BatchedStreamTest {
     }
 
     @Test
-    void onTheWireNoDatagramIsLargerAndThoseThatAreLostAreSentAgain() throws Exception {
+    void datagramsStayWithinMtuAndLostOnesAreResent() throws Exception {
         int port = freePort();
         AtomicInteger largest = new AtomicInteger();
         AtomicInteger lost = new AtomicInteger();

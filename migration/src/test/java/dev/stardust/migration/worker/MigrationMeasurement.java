@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Run by hand: how long a guest of 256 MiB stands still, of which it writes 32 MiB over and over at 100 MiB/s, and its
- * disk at 1 MiB/s.
+ * A manual benchmark of the migration downtime of a 256 MiB guest, which rewrites 32 MiB of memory at 100 MiB/s and
+ * writes to its disk at 1 MiB/s.
  */
 final class MigrationMeasurement {
     private static final String COMMAND_LINE =
@@ -20,7 +20,7 @@ final class MigrationMeasurement {
 
     private MigrationMeasurement() {}
 
-    /** Arguments: a folder for files, hops. */
+    /** Arguments: a working directory, and the number of migrations. */
     public static void main(String[] args) throws Exception {
         Path dir = Path.of(args[0]);
         Path kernel = dir.resolve("guest.elf");

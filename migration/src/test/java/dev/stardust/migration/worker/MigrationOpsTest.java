@@ -47,8 +47,8 @@ import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Real guests that move between worker processes through real media drivers. The guest checks itself. What is not about our own VMM has
- * guests of QEMU, and so needs no lab.
+ * Migrates real, self-checking guests between worker processes through real media drivers. Tests that are not about our
+ * own VMM use QEMU guests, and so need no lab.
  */
 class MigrationOpsTest {
     private static final int MEMORY_MIB = 32;
@@ -97,7 +97,7 @@ class MigrationOpsTest {
     @Test
     @Tag("kvm")
     @Tag("soak")
-    void aBusyGuestMovesBackAndForthAndFindsNothingWrong() throws Exception {
+    void busyGuestMigratesBackAndForthWithoutCorruption() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
@@ -125,7 +125,7 @@ class MigrationOpsTest {
         Path base = dir.resolve("base");
         byte[] top = new byte[8 << 20];
         new Random(7).nextBytes(top);
-        // The guest counts on zeroed memory, but does not get that far up.
+        // The guest expects zeroed memory, but does not use addresses this high.
         byte[] memory = new byte[MEMORY_MIB << 20];
         System.arraycopy(top, 0, memory, memory.length - top.length, top.length);
         Files.write(base, memory);
@@ -145,7 +145,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void aSourceThatStopsWorksOnAndTheTargetSaysWhy() throws Exception {
+    void stoppedMigrationKeepsSourceRunningAndTargetReportsWhy() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
@@ -173,7 +173,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void aSourceWhoseTargetIsDestroyedAfterThePauseGoesOn() throws Exception {
+    void sourceResumesIfTargetIsDestroyedAfterPause() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
@@ -190,7 +190,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void aGuestThatIsHandedOverRunsByItselfAndItsFlushesWaitUntilItIsSettled() throws Exception {
+    void handedOverGuestResumesAndItsFlushesWaitForSettle() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
@@ -223,7 +223,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void machinesDestroyedInTheMiddleLeaveNoThreads() throws Exception {
+    void machinesDestroyedDuringMigrationLeaveNoThreads() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         beatsAfter(guest, 3);
@@ -239,7 +239,7 @@ class MigrationOpsTest {
             }
         });
         assertTrue(why.getMessage().contains("is gone"), why.getMessage());
-        assertTrue(why.getMessage().matches("round \\d+ of sending VM a: .*"), why.getMessage());
+        assertTrue(why.getMessage().matches("cannot send round \\d+ of VM a: .*"), why.getMessage());
         Guest again = right.create(null, MEMORY_MIB, BUSY, null);
         startMove(guest, again);
         CompletionStage<JsonNode> round = guest.request(MigrationOps.SEND_ROUND, new MigrationOps.Round(1));
@@ -252,12 +252,12 @@ class MigrationOpsTest {
     }
 
     @Test
-    void ordersThatAreRepeatedAreAnsweredAlikeAndOthersRefused() throws Exception {
+    void repeatedRequestsAreIdempotentAndInvalidOnesRefused() throws Exception {
         Guest guest = left.create(kernel, MEMORY_MIB, BUSY, null);
         await(guest.machine().resume());
         Guest target = right.create(null, MEMORY_MIB, BUSY, null);
-        assertRefused("is not being sent", guest, MigrationOps.SEND_ROUND, new MigrationOps.Round(1));
-        assertRefused("is not being received", target, MigrationOps.RECEIVE_HOLD, NOTHING);
+        assertRefused("has no outgoing migration", guest, MigrationOps.SEND_ROUND, new MigrationOps.Round(1));
+        assertRefused("has no incoming migration", target, MigrationOps.RECEIVE_HOLD, NOTHING);
         assertRefused(
                 "has a kernel",
                 guest,
@@ -277,7 +277,7 @@ class MigrationOpsTest {
         assertRefused("cannot follow", guest, MigrationOps.SEND_ROUND, new MigrationOps.Round(2));
         JsonNode first = guest.ask(MigrationOps.SEND_ROUND, new MigrationOps.Round(1));
         assertEquals(first, guest.ask(MigrationOps.SEND_ROUND, new MigrationOps.Round(1)));
-        assertRefused("has received already", target, MigrationOps.RECEIVE_START, receive);
+        assertRefused("has already received migration data", target, MigrationOps.RECEIVE_START, receive);
         JsonNode last = guest.ask(MigrationOps.SEND_FINAL, NOTHING);
         assertEquals(last, guest.ask(MigrationOps.SEND_FINAL, NOTHING));
         assertEquals(2, last.path("round").asInt());
@@ -294,7 +294,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void anIndexIsToldInWordsThatWorkersRead() {
+    void indexRequestIsCompatibleWithOlderWorkers() {
         MigrationOps.Known older = new MigrationOps.Known("index");
         assertEquals("{\"index\":\"index\"}", WorkerCodec.toTree(older).toString());
         for (MigrationOps.Known told : List.of(
@@ -304,7 +304,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void aSenderThatSendsNonsenseIsRefused() throws Exception {
+    void rejectsMalformedFrames() throws Exception {
         byte[][] nonsense = {
             {},
             {9},
@@ -325,7 +325,7 @@ class MigrationOpsTest {
                 sender.send(new UnsafeBuffer(frame), 0, frame.length, 30_000);
                 WorkerException why =
                         assertThrows(WorkerException.class, () -> target.ask(MigrationOps.RECEIVE_HOLD, NOTHING));
-                assertTrue(why.getMessage().startsWith("VM a could not be received: "), why.getMessage());
+                assertTrue(why.getMessage().startsWith("cannot receive VM a: "), why.getMessage());
             }
             assertEquals("", target.text());
             assertThrows(RuntimeException.class, () -> await(target.machine().resume()));
@@ -334,7 +334,7 @@ class MigrationOpsTest {
     }
 
     @Test
-    void aMemoryThatHasGotPagesDoesNotBeginAsTheCopyAnyMore() throws Exception {
+    void rejectsStartFromCachedMemoryAfterPagesArrived() throws Exception {
         Path copy = Files.write(right.data.resolve("bases").resolve("left"), new byte[MEMORY_MIB << 20]);
         Guest target = right.create(null, MEMORY_MIB, BUSY, null);
         MigrationOps.ReceiveStart offering = new MigrationOps.ReceiveStart(
@@ -354,12 +354,12 @@ class MigrationOpsTest {
                 encoder.endRound(1, false);
             }
             out.beginAsLeft();
-            assertRefused("not any more", target, MigrationOps.RECEIVE_HOLD, NOTHING);
+            assertRefused("no longer offers", target, MigrationOps.RECEIVE_HOLD, NOTHING);
         }
     }
 
     @Test
-    void aStreamThatEndsBeforeTheLastRoundHoldsNothing() throws Exception {
+    void streamEndingBeforeLastRoundFails() throws Exception {
         Guest target = right.create(null, MEMORY_MIB, BUSY, null);
         StreamSession session = Json.read(
                 session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)),
@@ -387,10 +387,10 @@ class MigrationOpsTest {
         from.ask(MigrationOps.SEND_START, new MigrationOps.SendStart(from.host().aeronFolder(), session));
     }
 
-    /** A move that was made; times as seen by the nodes. */
+    /** A completed migration, with times as the nodes see them. */
     record Moved(List<RoundStats> rounds, long pausedNs, long heldNs, long runningNs) {}
 
-    /** Moves a guest and lets it run. */
+    /** Migrates a guest and resumes it. */
     static Moved move(Guest from, Guest to, int liveRounds) throws Exception {
         from.host().expectPause();
         startMove(from, to);

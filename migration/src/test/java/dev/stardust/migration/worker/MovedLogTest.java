@@ -20,7 +20,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A serial log that grows, and is now and then replaced by its newer half, while it moves. */
+/** Tests the transfer of a serial log that grows and is rotated during a migration. */
 class MovedLogTest {
     private static final int PIECE_BYTES = 64 << 10;
 
@@ -28,7 +28,7 @@ class MovedLogTest {
     Path dir;
 
     @Test
-    void framesLookAsTheyAlwaysDid() {
+    void frameFormatIsStable() {
         byte[] log = new byte[9];
         assertEquals(9, StreamKind.putHeader(new UnsafeBuffer(log), 0, StreamKind.LOG, 0x0102030405060708L));
         assertEquals("010807060504030201", HexFormat.of().formatHex(log));
@@ -71,7 +71,7 @@ class MovedLogTest {
     }
 
     @Test
-    void piecesThatDoNotFollowOrAreTooManyAreRefused() throws IOException {
+    void rejectsOutOfOrderOrOversizedPieces() throws IOException {
         Path file = dir.resolve("log");
         UnsafeBuffer piece = new UnsafeBuffer(new byte[PIECE_BYTES]);
         try (TargetLog log = new TargetLog(file)) {

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Guests of QEMU that move between confined worker processes through real media drivers. The guest counts at 2 MiB, and writes
- * each number to one of 256 pages from 4 MiB on.
+ * Migrates QEMU guests between sandboxed worker processes through real media drivers. The guest keeps a counter at
+ * address 2 MiB, and writes each value to one of 256 pages from 4 MiB on.
  */
 class QemuMigrationTest {
     private static final int MEMORY_MIB = 16;
@@ -97,7 +97,7 @@ class QemuMigrationTest {
     }
 
     @Test
-    void aCloneBecomesABaseAndItsClonesGoOn() throws Exception {
+    void cloneSavedAsBaseCanBeClonedAgain() throws Exception {
         Saved first = savedOnceReady();
         MachineState state = first.state();
         Path base = first.base();
@@ -149,7 +149,7 @@ class QemuMigrationTest {
         return rounds;
     }
 
-    /** The RAM of a machine that stands still, in a file of the test. */
+    /** Exports the RAM of a paused machine to a file. */
     private static Path memoryOf(Guest guest) throws Exception {
         Path folder = guest.log().resolveSibling("export");
         guest.ask(BaseExport.OP, Map.of("folder", folder.toString()));
@@ -157,7 +157,7 @@ class QemuMigrationTest {
         return Files.move(folder.resolve(BaseExport.MEMORY), memory, StandardCopyOption.REPLACE_EXISTING);
     }
 
-    /** Where it has counted to; its pages hold the last numbers, each in its place. */
+    /** Returns the guest's counter, after checking that its pages hold the latest values. */
     private static long checked(Path ram) throws IOException {
         ByteBuffer memory = ByteBuffer.wrap(Files.readAllBytes(ram)).order(ByteOrder.LITTLE_ENDIAN);
         int counter = memory.getInt(COUNTER);

@@ -33,14 +33,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** A host of a test: a media driver, a store with one image, and worker processes. */
+/** A test host with a media driver, a chunk store with one image, and worker processes. */
 final class TestHost implements AutoCloseable {
     static final long LIMIT_S = 240;
 
     final Path data;
     final String endpoint;
 
-    /** Of the machines that {@link #create} makes; null for our own VMM. */
+    /** The accelerator for the machines of {@link #create}; null for our own VMM. */
     Accelerator accelerator;
 
     private final AeronDriver driver;
@@ -55,7 +55,7 @@ final class TestHost implements AutoCloseable {
             return Files.exists(log) ? Files.readString(log) : "";
         }
 
-        /** Whole lines of heartbeats. */
+        /** Returns the complete heartbeat lines. */
         List<String> beats() throws IOException {
             return text().lines()
                     .filter(line -> line.matches("hb n=.* disk_errors=\\d+"))
@@ -74,7 +74,7 @@ final class TestHost implements AutoCloseable {
             await(machine.destroy());
         }
 
-        /** Names of the threads of its worker that have to do with migrations. */
+        /** Returns the names of the worker's migration threads. */
         List<String> migrationThreads() throws IOException {
             try (Stream<Path> tasks = Files.list(Path.of("/proc/" + machine.workerPid() + "/task"))) {
                 return tasks.map(Guest::comm)
@@ -134,7 +134,7 @@ final class TestHost implements AutoCloseable {
         }));
     }
 
-    /** A machine "a" with files of its own, also kernel and base; one without a kernel waits to be received. */
+    /** Creates a machine "a" with its own copies of all files. Without a kernel, it waits for an incoming migration. */
     Guest create(Path kernel, int memoryMib, String commandLine, Path base) throws Exception {
         int number = machines++;
         Path vms = Files.createDirectories(data.resolve("vms").resolve("a"));
@@ -160,9 +160,9 @@ final class TestHost implements AutoCloseable {
         return new Guest(this, await(workers.create(spec, false)), log);
     }
 
-    /** As the other, a machine of QEMU without disks in a worker of its own; at most one is there at a time. */
+    /** Like {@link #create}, for a diskless QEMU machine in its own worker. Only one may exist at a time. */
     Guest createQemu(Path kernel, int memoryMib, Path base) throws Exception {
-        // A folder of its own, in which the sockets of QEMU have fixed names.
+        // A separate directory, because QEMU's sockets have fixed names.
         Path vm = Files.createDirectories(data.resolve("vms").resolve("a"));
         Path log = vm.resolve("serial.log");
         Files.deleteIfExists(log);
@@ -181,7 +181,7 @@ final class TestHost implements AutoCloseable {
         return new Guest(this, await(workers.create(spec, true)), log);
     }
 
-    /** Workers read files of their own host's folder only. */
+    /** Workers can read only files in their own host's directory. */
     private static String copied(Path file, Path folder) throws IOException {
         return file == null
                 ? null
@@ -189,12 +189,12 @@ final class TestHost implements AutoCloseable {
                         .toString();
     }
 
-    /** When the guest was last said to be paused. Answers may overtake that news, so it is waited for. */
+    /** Returns when the guest was last reported paused. Waits for the event, because responses may overtake it. */
     long pausedNs() throws Exception {
         return await(paused);
     }
 
-    /** From here on the next pause is meant. */
+    /** Makes {@link #pausedNs} wait for the next pause. */
     void expectPause() {
         paused = new CompletableFuture<>();
     }
@@ -203,7 +203,7 @@ final class TestHost implements AutoCloseable {
         return driver.folder().toString();
     }
 
-    /** Ends what a test left running. */
+    /** Destroys the machines that a test left running. */
     void destroyAll() throws Exception {
         for (RemoteMachine machine : workers.machines()) {
             await(machine.destroy());

@@ -93,7 +93,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void theTransactionPlacesAllVmsAndIsSeenInTheNextPicture() {
+    void oneTransactionPlacesAllVms() {
         DeploymentPlan plan = plan(picture(RegistryState.EMPTY, "a", "b"), "d", List.of(vm("x", 256), vm("y", 256)));
         RegistryState.Applied applied = RegistryState.EMPTY.apply(TERM, 1, txn("r1", plan));
         assertTrue(applied.result().applied());
@@ -116,7 +116,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aNewVmGetsAnIdOfItsOwnAndKeepsItThroughChanges() {
+    void newVmGetsUniqueIdAndKeepsItAcrossChanges() {
         RegistryState empty = currentHost();
         DeploymentPlan first = plan(Picture.of(empty), "d", List.of(vm("x", 256)));
         VmEntry copy = first.steps().get(0).entry();
@@ -157,7 +157,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aHostThatLacksALevelOfCpuIsNamedAndGetsNoVmOfThat() {
+    void hostWithoutRequiredCpuLevelIsReportedAndSkipped() {
         HostEntry old = new HostEntry(
                 "old",
                 HostAddress.ofPortBase("127.0.0.1", 7700),
@@ -187,14 +187,14 @@ final class DeploymentPlanTest {
 
     @Test
     void aDecisionOfAnOlderTermDoesNotApply() {
-        Deploy wish = Deploy.of("d", List.of(vm("x", 256)), DeployOptions.CAREFUL, null);
-        Txn decided = txn("r1", wish.plan(picture(RegistryState.EMPTY, "a")).inTerm(TERM));
+        Deploy request = Deploy.of("d", List.of(vm("x", 256)), DeployOptions.CAREFUL, null);
+        Txn decided = txn("r1", request.plan(picture(RegistryState.EMPTY, "a")).inTerm(TERM));
         assertTrue(RegistryState.EMPTY.apply(TERM, 1, decided).result().applied());
         assertFalse(RegistryState.EMPTY.apply(TERM + 1, 1, decided).result().applied());
     }
 
     @Test
-    void aNameThatWasTakenMeanwhileLetsNothingApply() {
+    void concurrentlyTakenNameFailsTheTransaction() {
         Picture before = picture(RegistryState.EMPTY, "a");
         Txn first = txn("r1", plan(before, "", List.of(vm("x", 256))));
         Txn second = txn("r2", plan(before, "", List.of(vm("w", 64), vm("x", 64))));
@@ -215,7 +215,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aVolumeIsMadeWithItsFirstVmAndAllOthersGoWhereItIs() {
+    void volumeIsCreatedWithItsFirstVmAndOtherUsersFollowIt() {
         DeploymentPlan plan = plan(
                 picture(RegistryState.EMPTY, "a", "b"),
                 "d",
@@ -233,14 +233,14 @@ final class DeploymentPlanTest {
         ClusterException elsewhere = assertThrows(
                 ClusterException.class,
                 () -> plan(after, "e", List.of(new VmEntry(there.spec(), "e", other, null, null))));
-        assertTrue(elsewhere.getMessage().contains("has not the volume data"), elsewhere.getMessage());
+        assertTrue(elsewhere.getMessage().contains("does not have volume data"), elsewhere.getMessage());
         ClusterException size =
                 assertThrows(ClusterException.class, () -> plan(after, "e", List.of(withVolume("w", "data", 65))));
         assertEquals(ErrorCode.CONFLICT, size.code());
     }
 
     @Test
-    void aVolumeThatWasRemovedMeanwhileLetsNothingApply() {
+    void concurrentlyRemovedVolumeFailsTheTransaction() {
         Op there = Kind.VOLUMES.put("data", new VolumeEntry("a", 64));
         RegistryState with = RegistryState.EMPTY
                 .apply(TERM, 1, new Txn("r1", List.of(), List.of(there)))
@@ -254,7 +254,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aThousandVmsFitAMessageAndArriveAsTheyWere() {
+    void thousandVmsFitInOneMessageAndRoundTrip() {
         List<VmEntry> vms = IntStream.range(0, 1_000)
                 .mapToObj(i -> withVolume("vm-" + i, "volume-" + i, 64))
                 .toList();
@@ -280,7 +280,7 @@ final class DeploymentPlanTest {
                 ClusterException.class,
                 () -> plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vm("x", 800), vm("y", 800))));
         assertEquals(ErrorCode.REFUSED, e.code());
-        assertEquals("no host for y: a has 221 MiB free of 1024, 803 MiB needed with what runs it", e.getMessage());
+        assertEquals("cannot place y: a has 221 MiB free of 1024, but 803 MiB is needed including overhead", e.getMessage());
     }
 
     private static RegistryState deployed(RegistryState before, DeploymentPlan plan) {
@@ -312,7 +312,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aSecondDeploymentLeavesWhatIsEqualChangesWhatDiffersAddsWhatIsNewAndTellsWhatIsGone() {
+    void redeployClassifiesVmsAsSameChangedNewOrGone() {
         DeploymentPlan first =
                 plan(picture(RegistryState.EMPTY, "a", "b"), "d", List.of(vm("x", 100), vm("y", 100), vm("z", 100)));
         RegistryState state = deployed(RegistryState.EMPTY, first);
@@ -337,7 +337,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aVmOnAHostOfAnOlderVersionIsLeftAsItIsAndNotChanged() {
+    void refusesToChangeVmOnOlderHost() {
         RegistryState state =
                 deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vm("x", 100))));
         HostEntry older = new HostEntry("a", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 1);
@@ -349,7 +349,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aVmStaysAsItIsWhileItsFileSaysTheSameWhateverAnImageHasBecome() {
+    void unchangedFileKeepsVmEvenIfItsImageChanged() {
         VmEntry before = new VmEntry(withDisk("x", "aa").spec(), "d", "", "words", null);
         RegistryState state =
                 deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(before)));
@@ -374,7 +374,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aDiskThatWasWrittenToDoesNotBecomeReadOnlyInPassing() {
+    void refusesToMakeWrittenDiskReadOnly() {
         VmEntry before = withDisk("x", "aa");
         RegistryState state =
                 deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(before)));
@@ -406,7 +406,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void roomThatAMovingVmIsAboutToTakeIsTaken() {
+    void migrationReservesMemoryOnTarget() {
         RegistryState state =
                 deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vm("x", 600))));
         Move move = new Move(new Attempt("attempt", "x", "a", "b", 1), null);
@@ -415,7 +415,7 @@ final class DeploymentPlanTest {
         ClusterException full =
                 assertThrows(ClusterException.class, () -> plan(picture(moving, "a", "b"), "e", List.of(vm("y", 600))));
         assertEquals(
-                "no host for y: a has 421 MiB free of 1024, 603 MiB needed with what runs it; b has 421 MiB free of 1024, 603 MiB needed with what runs it",
+                "cannot place y: a has 421 MiB free of 1024, but 603 MiB is needed including overhead; b" + " has 421 MiB free of 1024, but 603 MiB is needed including overhead",
                 full.getMessage());
         assertEquals(
                 ErrorCode.CONFLICT,
@@ -429,7 +429,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aHostThatIsFullTakesNoMovingVm() {
+    void refusesMigrationToFullHost() {
         RegistryState state = deployed(
                 RegistryState.EMPTY,
                 plan(picture(RegistryState.EMPTY, "a", "b"), "d", List.of(vm("x", 600), vm("y", 600))));
@@ -437,7 +437,7 @@ final class DeploymentPlanTest {
         String to = from.equals("a") ? "b" : "a";
         Move move = new Move(new Attempt("attempt", "x", from, to, 1), null);
         ClusterException full = assertThrows(ClusterException.class, () -> move.plan(picture(state, "a", "b")));
-        assertEquals("host " + to + " has 421 MiB free, VM x needs 603", full.getMessage());
+        assertEquals("host " + to + " has 421 MiB of memory free, but VM x needs 603 MiB: choose another target host", full.getMessage());
     }
 
     @Test
@@ -451,7 +451,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aVmThatGoesBackOverwritesOnlyVolumesThatItWritesTo() {
+    void restoreOverwritesOnlyVolumesThatTheVmWritesTo() {
         VolumeMount data = new VolumeMount("data", "/v", false, 64);
         VmEntry writer = vm("w", 64).with(vm("w", 64).spec().withVolumes(List.of(data)));
         List<VmEntry> vms = List.of(writer, withVolume("reader", "data", 64), vm("other", 64));
@@ -465,16 +465,16 @@ final class DeploymentPlanTest {
         VmEntry saved = writer.with(writer.spec().withVolumes(List.of(data.now("aa"))));
         DeploymentPlan fresh = DeploymentPlan.of(now, "d", List.of(saved), new DeployOptions(false, Set.of("w")));
         assertEquals(
-                List.of(data), fresh.steps().get(0).entry().spec().extras().volumes(), "a fresh disk is no way back");
+                List.of(data), fresh.steps().get(0).entry().spec().extras().volumes(), "a disk reset does not restore volumes");
         for (VmEntry stranger : vms.subList(1, 3)) {
             String why = assertThrows(ClusterException.class, () -> back.apply(stranger))
                     .getMessage();
-            assertTrue(why.contains("would overwrite the volume data"), why);
+            assertTrue(why.contains("would overwrite volume data"), why);
         }
     }
 
     @Test
-    void aVolumeWhoseCopyBrokeOffIsGivenToNoVm() {
+    void refusesVolumeWhoseCopyWasInterrupted() {
         Op half = Kind.VOLUMES.put("data", new VolumeEntry("a", 64, "aa").filled(false));
         Picture now = picture(
                 RegistryState.EMPTY
@@ -483,7 +483,7 @@ final class DeploymentPlanTest {
                 "a");
         String why = assertThrows(ClusterException.class, () -> plan(now, "d", List.of(withVolume("x", "data", 0))))
                 .getMessage();
-        assertTrue(why.contains("has not got its content"), why);
+        assertTrue(why.contains("has not been copied yet"), why);
     }
 
     private static RegistryState deployed(VmEntry... vms) {
@@ -500,7 +500,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void anUpdateWritesAVmDownOnlyWhenItIsItsTurn() {
+    void rollingUpdateWritesEachVmEntryOnlyInItsTurn() {
         RegistryState state = deployed(vm("x", 64), vm("y", 64));
         DeployOptions rolling =
                 new DeployOptions(false, Set.of(), false, new Update(1, 0, 1, false, false), null, null, Set.of());
@@ -536,7 +536,7 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void aDeploymentThatIsTakenBackWantsAsManyVmsAsBefore() {
+    void undoRestoresTheDesiredVmCount() {
         RegistryState state = deployed(vm("x", 64));
         DeploymentPlan more = plan(Picture.of(state), "d", List.of(vm("x", 64), vm("y", 64)));
         RegistryState after = undone(deployed(state, more), more);

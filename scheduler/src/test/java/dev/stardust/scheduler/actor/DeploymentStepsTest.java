@@ -38,7 +38,7 @@ final class DeploymentStepsTest {
     }
 
     @Test
-    void newVmsAreStartedSideBySideAndWhatWasThereIsTouchedOnlyOnceTheyRun() {
+    void startsNewVmsInParallelBeforeChangingExistingOnes() {
         DeploymentSteps steps = new DeploymentSteps(List.of(
                 step("same", VmChange.Kind.SAME),
                 step("n1", VmChange.Kind.NEW),
@@ -60,7 +60,7 @@ final class DeploymentStepsTest {
     }
 
     @Test
-    void whenANewVmCannotBeStartedAllNewOnesAreRemovedAndTheOthersStayAsTheyAre() {
+    void failedStartRemovesAllNewVmsAndKeepsExistingOnes() {
         DeploymentSteps steps = new DeploymentSteps(List.of(
                 step("n1", VmChange.Kind.NEW), step("n2", VmChange.Kind.NEW), step("other", VmChange.Kind.RESTART)));
         List<Order> first = steps.begin();
@@ -74,11 +74,11 @@ final class DeploymentStepsTest {
         steps.undone(true);
         assertTrue(steps.ended());
         assertEquals(ErrorCode.REFUSED, steps.code());
-        assertEquals("n1: no kernel\nno new VM was kept, and those that were there are as they were", steps.message());
+        assertEquals("n1: no kernel\nany new VMs were removed, and the existing VMs are unchanged", steps.message());
     }
 
     @Test
-    void aLateAnswerAndADeploymentWithNothingToDoEndNothingTwice() {
+    void handlesLateResponseAndEmptyDeploy() {
         DeploymentSteps steps = new DeploymentSteps(List.of(step("same", VmChange.Kind.SAME)));
         List<Order> orders = steps.begin();
         assertEquals(List.of("RUN_AS same"), words(orders));
@@ -101,7 +101,7 @@ final class DeploymentStepsTest {
     }
 
     @Test
-    void anUpdateChangesSoManyAtATimeAndStopsOthersLast() {
+    void rollingUpdateHonoursMaxUnavailableAndPrunesLast() {
         DeploymentSteps steps = rolling(2, true);
         List<Order> first = steps.begin();
         assertEquals(List.of("RUN_AS a", "RUN_AS b"), words(first));
@@ -112,7 +112,7 @@ final class DeploymentStepsTest {
     }
 
     @Test
-    void aFailedUpdateTakesBackWhatItReachedOrHaltsThere() {
+    void failedUpdateRollsBackChangedVmsOrHalts() {
         DeploymentSteps steps = rolling(1, true);
         Order second = allDone(steps, steps.begin()).get(0);
         List<Order> back = steps.answered(second, failed(second));
@@ -149,20 +149,20 @@ final class DeploymentStepsTest {
     }
 
     @Test
-    void anUpdateThatGoesBackTellsEachStepAndIsRefusedNotAnInternalError() {
+    void rollbackReportsEachStepAndFailsAsRefused() {
         DeploymentSteps steps = rolling(1, true);
         Order second = allDone(steps, steps.begin()).get(0);
         allDone(steps, steps.answered(second, VmReply.failed("b", ErrorCode.INTERNAL, "it has ended")));
         assertEquals(
                 List.of(
-                        "a is being changed",
-                        "a is well (1 of 3)",
-                        "b is being changed",
+                        "updating a",
+                        "a is healthy (1 of 3)",
+                        "updating b",
                         "b failed: it has ended",
-                        "a goes back",
-                        "b goes back",
-                        "a is back",
-                        "b is back"),
+                        "rolling back a",
+                        "rolling back b",
+                        "a is rolled back",
+                        "b is rolled back"),
                 steps.news().lines().toList());
         assertEquals(Optional.of("b: it has ended"), steps.rolledBackFor());
         steps.undone(true);

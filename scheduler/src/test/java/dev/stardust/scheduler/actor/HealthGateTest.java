@@ -53,7 +53,7 @@ final class HealthGateTest {
     }
 
     @Test
-    void aVmCountsOnceItWasWellLongEnoughWithoutABreak() {
+    void passesAfterContinuousHealthyPeriod() {
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 1));
         assertEquals(Optional.empty(), gate.sees(null, 4_000));
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 18));
@@ -62,7 +62,7 @@ final class HealthGateTest {
     }
 
     @Test
-    void oneThatEndsIsIllOrIsLateFails() {
+    void failsOnExitFailedHealthCheckOrTimeout() {
         assertEquals(Optional.of(false), verdict(VmState.ENDED, "", 0, 1));
         assertEquals(Optional.of(false), verdict(VmState.RUNNING, "", 1, 1));
         assertEquals(Optional.of(false), verdict(VmState.RUNNING, "unhealthy", 0, 1));

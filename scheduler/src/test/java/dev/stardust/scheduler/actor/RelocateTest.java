@@ -78,7 +78,7 @@ final class RelocateTest {
     }
 
     @Test
-    void aVmIsBookedOnlyWhileItsHostIsDrained() {
+    void reservesOnlyWhileSourceIsDrained() {
         Picture drained = drained();
         assertTrue(relocate.plan(drained).change().when().contains(drained.unchanged(Kind.DRAINS, "source")));
 
@@ -99,7 +99,7 @@ final class RelocateTest {
     }
 
     @Test
-    void aHostThatIsReadyAgainGetsNoRenewalAndNoNewDrain() {
+    void undrainedHostGetsNoRenewalAndStaysUndrained() {
         booked();
         Picture ready = apply(List.of(Kind.DRAINS.delete("source")));
         assertEquals(List.of(), relocate.renewal(ready).then());
@@ -109,7 +109,7 @@ final class RelocateTest {
     }
 
     @Test
-    void anAttemptRenewsAndReleasesOnlyItsOwnBooking() {
+    void attemptRenewsAndReleasesOnlyItsOwnReservation() {
         assertTrue(relocate.renewal(booked()).then().contains(new Op.LeaseRenew("moving-web", Move.BOOKED_MS)));
 
         Op ofAnother = Kind.BOOKINGS.put("web", new MoveEntry(MoveEntry.RELOCATION + "b", "target", null));

@@ -35,7 +35,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The registry's side of deploys: revisions of VMs, stored rollouts, restored VMs and disks that grow. */
+/** Tests the cluster state transactions of deploys: VM revisions, stored rollouts, restored VMs and disk growth. */
 final class RolloutTest {
     private RegistryState state = RegistryState.EMPTY;
     private List<DiskResize> resizes = List.of();
@@ -240,7 +240,7 @@ final class RolloutTest {
     }
 
     @Test
-    void aDeployWithoutAnUpdateIsResumedForward() throws Exception {
+    void deployWithoutRollingUpdateResumesWithoutRollback() throws Exception {
         complete(begin(file("", 1, 64)));
         begin(file("", 2, 128));
         Rollout next = resumed();
@@ -437,7 +437,7 @@ final class RolloutTest {
     }
 
     @Test
-    void aVmThatAnOlderVersionRestoredAndThenDeployedIsKnownByItsSnapshot() throws Exception {
+    void recognisesVmRestoredByOlderVersionByItsSnapshot() throws Exception {
         String text = file("", 1, 64);
         complete(begin(text));
         ResolvedSpec saved = vm("v-1").spec().withSystem(List.of(new Disk("content", false, null)), null, null);

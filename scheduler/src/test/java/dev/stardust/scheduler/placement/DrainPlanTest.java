@@ -64,7 +64,7 @@ final class DrainPlanTest {
     }
 
     @Test
-    void aStoppedVmMovesOnlyIfItIsToRestartAndAnotherHostMayAndCanTakeIt() {
+    void stoppedVmMovesOnlyIfItAwaitsRestartAndCanRunElsewhere() {
         assertEquals(Fate.QUEUED, fateOfStoppedVm(true));
         assertEquals(Fate.RESTS, fateOfStoppedVm(false));
         assertEquals(Fate.RESTS, fateOfStoppedVm(true, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
@@ -90,7 +90,7 @@ final class DrainPlanTest {
     }
 
     @Test
-    void cancellingARelocationLeavesTheBookingOfAMigration() {
+    void cancellingRelocationKeepsMigrationReservation() {
         assertEquals(List.of(Kind.BOOKINGS.delete("web")), cancel(MoveEntry.RELOCATION + "a"));
         assertEquals(List.of(), cancel("a"));
     }

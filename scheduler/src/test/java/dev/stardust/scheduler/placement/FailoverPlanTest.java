@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Test;
 final class FailoverPlanTest {
     private static final Placement PLACE = new Placement("source", 1);
 
-    /** The VM's host has died amid a migration; {@code target} tells what became of the other. */
+    /**
+     * Returns the failover host of a VM whose host died during a migration. {@code target} is the state of the
+     * migration's target.
+     */
     private static String heir(Op... target) {
         ResolvedSpec spec = new ResolvedSpec(
                 "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");

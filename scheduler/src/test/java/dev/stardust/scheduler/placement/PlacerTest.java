@@ -45,7 +45,7 @@ final class PlacerTest {
         assertEquals(List.of(new Decision.Placed(demand, "b")), Placer.place(List.of(kvm, both), List.of(demand)));
         Decision.Refused refused =
                 (Decision.Refused) Placer.place(List.of(kvm), List.of(demand)).get(0);
-        assertEquals("no host for x: node-a has no qemu, only kvm", refused.message());
+        assertEquals("cannot place x: node-a lacks the hypervisor qemu (available: kvm)", refused.message());
     }
 
     @Test
@@ -75,17 +75,17 @@ final class PlacerTest {
         Decision.Refused refused = (Decision.Refused)
                 Placer.place(hosts, List.of(demand("x", 128))).get(0);
         assertEquals(
-                "no host for x: node-a is dead (its lease ended); node-b has 56 MiB free of 256, 128 MiB needed with what runs it",
+                "cannot place x: node-a " + HostState.DEAD.words() + "; node-b has 56 MiB free of 256, but 128 MiB is needed including overhead",
                 refused.message());
     }
 
     @Test
-    void aVmThatFitsNoHostEverIsToBeMadeSmaller() {
+    void vmLargerThanEveryHostGetsAdviceToReduceMemory() {
         Decision.Refused refused =
                 (Decision.Refused) Placer.place(List.of(host("a", true, 4096, 4000)), List.of(demand("x", 8192)))
                         .get(0);
         assertEquals(
-                "no host for x: node-a gives 4096 MiB to VMs in all, 8192 MiB needed with what runs it: give the VM less memory",
+                "cannot place x: node-a has only 4096 MiB for VMs in total, but 8192 MiB is needed" + " including overhead: give the VM less memory",
                 refused.message());
     }
 
@@ -101,7 +101,7 @@ final class PlacerTest {
     }
 
     @Property(seed = "1")
-    void noHostIsEverGivenMoreThanItHas(
+    void neverOvercommitsAHost(
             @ForAll @Size(min = 1, max = 6) List<@IntRange(min = 0, max = 2000) Integer> capacities,
             @ForAll @Size(max = 40) List<@IntRange(min = 1, max = 700) Integer> sizes) {
         List<HostView> hosts = new ArrayList<>();
@@ -166,7 +166,7 @@ final class PlacerTest {
     }
 
     @Test
-    void whatIsRequiredBindsAndWhatIsPreferredGivesWay() {
+    void requiredLabelsAreStrictAndPreferredLabelsAreNot() {
         assertEquals(List.of("c", "c", "none"), placedBy("require: {is: c}", "require: {is: c}", "require: {is: c}"));
         assertEquals(List.of("c", "c", "a"), placedBy("prefer: {is: c}", "prefer: {is: c}", "prefer: {is: c}"));
     }

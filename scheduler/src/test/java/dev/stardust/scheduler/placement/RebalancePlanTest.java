@@ -52,19 +52,19 @@ final class RebalancePlanTest {
     }
 
     @Test
-    void ofVmsThatGainTheSameTheOneWithFewestBytesMovesAndIsToldWhy() {
+    void prefersCheapestMigrationAndGivesTheReason() {
         List<RebalancePlan.Candidate> vms = List.of(
                 new RebalancePlan.Candidate(vm("heavy", 300, "", Map.of(), Map.of()), "a", 200 << 20),
                 new RebalancePlan.Candidate(vm("light", 300, "", Map.of(), Map.of()), "a", 1 << 20));
         assertEquals(
-                List.of(new RebalancePlan.Step("light", "a", "b", 1 << 20, "a is 60 % full, b 0 %")),
+                List.of(new RebalancePlan.Step("light", "a", "b", 1 << 20, "a has 60 % of its memory reserved, and b has 0 %")),
                 RebalancePlan.of(loaded(List.of(host("a", 1000, "x"), host("b", 1000, "x")), vms), vms, 10));
         assertEquals(
                 List.of(), RebalancePlan.of(loaded(List.of(host("a", 4000, "x"), host("b", 4000, "x")), vms), vms, 10));
     }
 
     @Test
-    void aThousandClustersComeToRestAndNoHostIsOverfilled() {
+    void randomClustersConvergeWithoutOvercommit() {
         int moves = 0;
         for (int seed = 0; seed < 1_000; seed++) {
             Random random = new Random(seed);
@@ -87,7 +87,7 @@ final class RebalancePlanTest {
         assertTrue(moves > 1_000, "moves: " + moves);
     }
 
-    /** The first hosts get most. */
+    /** Places VMs unevenly: the first hosts get the most. */
     private static Map<String, RebalancePlan.Candidate> scattered(List<HostView> empty, Random random) {
         Map<String, RebalancePlan.Candidate> vms = new TreeMap<>();
         for (int i = random.nextInt(30); i > 0; i--) {

@@ -95,7 +95,7 @@ final class SnapshotRetentionTest {
     }
 
     @Test
-    void aScheduleLeavesProtectedAndFailoverSnapshotsAndThoseOfAnEarlierVm() {
+    void retentionKeepsProtectedFailoverAndEarlierVmSnapshots() {
         assertEquals(List.of("web-4", "web-2"), SnapshotRetention.expired(picture(), "web", NOW));
         Picture after =
                 apply(SnapshotRetention.protect(picture(), "web-4", true).then());
@@ -113,7 +113,7 @@ final class SnapshotRetentionTest {
     }
 
     @Test
-    void onlyAReplacedStateKeepsASnapshotInProgressFromBecomingTheFailoverSource() {
+    void detectsStateReplacedDuringSnapshot() {
         Picture before = picture();
         VmEntry vm = before.vms().get("web");
         assertTrue(replaces(before, vm.asMade().at(null)), "reset");
@@ -131,7 +131,7 @@ final class SnapshotRetentionTest {
     }
 
     @Test
-    void protectionOutlastsForceAndTheRemovalOfTheParent() {
+    void protectionSurvivesForceAndParentRemoval() {
         apply(SnapshotRetention.protect(picture(), "web-5", true).then());
         apply(SnapshotRetention.remove(picture(), "web-4", false).then());
         assertRefused("snapshot unprotect web-5", () -> SnapshotRetention.remove(picture(), "web-5", true));
