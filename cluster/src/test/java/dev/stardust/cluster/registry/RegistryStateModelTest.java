@@ -52,8 +52,7 @@ class RegistryStateModelTest {
     }
 
     @Property(tries = 200, seed = "1")
-    void stateLoadedFromSnapshotBehavesTheSame(@ForAll List<Txn> history, @ForAll List<Txn> later)
-            throws IOException {
+    void stateLoadedFromSnapshotBehavesTheSame(@ForAll List<Txn> history, @ForAll List<Txn> later) throws IOException {
         RegistryState state = RegistryState.EMPTY;
         long index = 0;
         for (Txn txn : history) {

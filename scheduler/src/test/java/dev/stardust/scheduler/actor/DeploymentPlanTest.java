@@ -280,7 +280,8 @@ final class DeploymentPlanTest {
                 ClusterException.class,
                 () -> plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vm("x", 800), vm("y", 800))));
         assertEquals(ErrorCode.REFUSED, e.code());
-        assertEquals("cannot place y: a has 221 MiB free of 1024, but 803 MiB is needed including overhead", e.getMessage());
+        assertEquals(
+                "cannot place y: a has 221 MiB free of 1024, but 803 MiB is needed including overhead", e.getMessage());
     }
 
     private static RegistryState deployed(RegistryState before, DeploymentPlan plan) {
@@ -415,7 +416,8 @@ final class DeploymentPlanTest {
         ClusterException full =
                 assertThrows(ClusterException.class, () -> plan(picture(moving, "a", "b"), "e", List.of(vm("y", 600))));
         assertEquals(
-                "cannot place y: a has 421 MiB free of 1024, but 603 MiB is needed including overhead; b" + " has 421 MiB free of 1024, but 603 MiB is needed including overhead",
+                "cannot place y: a has 421 MiB free of 1024, but 603 MiB is needed including overhead; b"
+                        + " has 421 MiB free of 1024, but 603 MiB is needed including overhead",
                 full.getMessage());
         assertEquals(
                 ErrorCode.CONFLICT,
@@ -437,7 +439,9 @@ final class DeploymentPlanTest {
         String to = from.equals("a") ? "b" : "a";
         Move move = new Move(new Attempt("attempt", "x", from, to, 1), null);
         ClusterException full = assertThrows(ClusterException.class, () -> move.plan(picture(state, "a", "b")));
-        assertEquals("host " + to + " has 421 MiB of memory free, but VM x needs 603 MiB: choose another target host", full.getMessage());
+        assertEquals(
+                "host " + to + " has 421 MiB of memory free, but VM x needs 603 MiB: choose another target host",
+                full.getMessage());
     }
 
     @Test
@@ -465,7 +469,9 @@ final class DeploymentPlanTest {
         VmEntry saved = writer.with(writer.spec().withVolumes(List.of(data.now("aa"))));
         DeploymentPlan fresh = DeploymentPlan.of(now, "d", List.of(saved), new DeployOptions(false, Set.of("w")));
         assertEquals(
-                List.of(data), fresh.steps().get(0).entry().spec().extras().volumes(), "a disk reset does not restore volumes");
+                List.of(data),
+                fresh.steps().get(0).entry().spec().extras().volumes(),
+                "a disk reset does not restore volumes");
         for (VmEntry stranger : vms.subList(1, 3)) {
             String why = assertThrows(ClusterException.class, () -> back.apply(stranger))
                     .getMessage();

@@ -63,7 +63,8 @@ final class FailoverSourceTest {
         Picture picture = Picture.of(
                 RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
 
-        assertEquals("it restarts on another host, from " + expected, new Reasons(picture, "web").death(3, Instant.EPOCH));
+        assertEquals(
+                "it restarts on another host, from " + expected, new Reasons(picture, "web").death(3, Instant.EPOCH));
         assertEquals(
                 "its host n1 died; it was restarted from " + expected,
                 FailoverPlan.of(picture, Instant.EPOCH).get(0).words());

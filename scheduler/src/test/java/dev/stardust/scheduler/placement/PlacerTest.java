@@ -75,7 +75,8 @@ final class PlacerTest {
         Decision.Refused refused = (Decision.Refused)
                 Placer.place(hosts, List.of(demand("x", 128))).get(0);
         assertEquals(
-                "cannot place x: node-a " + HostState.DEAD.words() + "; node-b has 56 MiB free of 256, but 128 MiB is needed including overhead",
+                "cannot place x: node-a " + HostState.DEAD.words()
+                        + "; node-b has 56 MiB free of 256, but 128 MiB is needed including overhead",
                 refused.message());
     }
 
@@ -85,7 +86,8 @@ final class PlacerTest {
                 (Decision.Refused) Placer.place(List.of(host("a", true, 4096, 4000)), List.of(demand("x", 8192)))
                         .get(0);
         assertEquals(
-                "cannot place x: node-a has only 4096 MiB for VMs in total, but 8192 MiB is needed" + " including overhead: give the VM less memory",
+                "cannot place x: node-a has only 4096 MiB for VMs in total, but 8192 MiB is needed"
+                        + " including overhead: give the VM less memory",
                 refused.message());
     }
 
