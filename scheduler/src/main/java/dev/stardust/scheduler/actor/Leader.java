@@ -47,8 +47,8 @@ public final class Leader {
      * Submits a request. The stage completes when a short request is done, or when a long one is accepted. It fails
      * with the reason if the request is refused.
      */
-    public CompletionStage<Decision> decide(String what, Function<ActorRef<Decided>, Scheduler.Command> wish) {
-        return ask(what, wish, TRIES).thenApply(decision -> {
+    public CompletionStage<Decision> decide(String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
+        return ask(what, request, TRIES).thenApply(decision -> {
             Decided decided = decision.decided();
             if (decided.code() != null) {
                 throw new ClusterException(decided.code(), decided.message());
@@ -61,11 +61,12 @@ public final class Leader {
      * Retries if the leader has changed. That is safe, because a scheduler that is not the leader rejects a request
      * without acting on it.
      */
-    private CompletionStage<Decision> ask(String what, Function<ActorRef<Decided>, Scheduler.Command> wish, int tries) {
+    private CompletionStage<Decision> ask(
+            String what, Function<ActorRef<Decided>, Scheduler.Command> request, int tries) {
         String host = leader.get().orElse("");
         CompletionStage<Decision> asked = host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
-                : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, wish)
+                : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request)
                         .thenApply(decided -> decided.elsewhere() ? null : new Decision(host, decided));
         return asked.thenCompose(decision -> {
             if (decision != null) {
@@ -77,7 +78,7 @@ public final class Leader {
                         "the cluster has no leader: check that a majority of the voters is running, with 'stardust"
                                 + " node ls'");
             }
-            return Hosts.later(RETRY, () -> ask(what, wish, tries - 1));
+            return Hosts.later(RETRY, () -> ask(what, request, tries - 1));
         });
     }
 

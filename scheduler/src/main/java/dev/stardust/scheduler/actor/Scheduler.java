@@ -115,7 +115,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Ended(Set<PassingVms.Ended> vms) implements Command {}
 
-    private record Planned(Wish wish, String id, WishPlan plan, Throwable failure) implements Command {}
+    private record Planned(Wish request, String id, WishPlan plan, Throwable failure) implements Command {}
 
     private record Told(String id, Progress progress) implements Command {}
 
@@ -218,8 +218,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .build();
     }
 
-    private Behavior<Command> onWish(Wish wish) {
-        queue.add(wish);
+    private Behavior<Command> onWish(Wish request) {
+        queue.add(request);
         return decideNext();
     }
 
@@ -227,9 +227,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Behavior<Command> decideNext() {
         if (!deciding && !queue.isEmpty()) {
             deciding = true;
-            Wish wish = queue.remove();
-            String id = wish.newId();
-            getContext().pipeToSelf(decide(wish, id), (plan, failure) -> new Planned(wish, id, plan, failure));
+            Wish request = queue.remove();
+            String id = request.newId();
+            getContext().pipeToSelf(decide(request, id), (plan, failure) -> new Planned(request, id, plan, failure));
         }
         return this;
     }
@@ -238,14 +238,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.leaderTerm().isPresent() || catalog.isLeaderOlder();
     }
 
-    private CompletionStage<WishPlan> decide(Wish wish, String id) {
+    private CompletionStage<WishPlan> decide(Wish request, String id) {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
         return catalog.change("deciding", picture -> {
             OptionalLong term = catalog.leaderTerm();
             if (!decides()) {
                 throw new IllegalStateException("this node is not the leader");
             }
-            WishPlan plan = wish.plan(picture, id);
+            WishPlan plan = request.plan(picture, id);
             plan.vms().stream()
                     .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
                     .findFirst()
@@ -354,11 +354,11 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Behavior<Command> onPlanned(Planned m) {
         deciding = false;
         if (m.failure() != null) {
-            m.wish().replyTo().tell(decides() ? Decided.refused(m.failure()) : Decided.ELSEWHERE);
+            m.request().replyTo().tell(decides() ? Decided.refused(m.failure()) : Decided.ELSEWHERE);
             return decideNext();
         }
         ActorRef<Command> self = getContext().getSelf();
-        if (m.wish() instanceof Move move && move.why() != null) {
+        if (m.request() instanceof Move move && move.why() != null) {
             events.addForVm(
                     move.attempt().vm(),
                     catalog.now().idOf(move.attempt().vm()),
@@ -369,8 +369,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         CompletionStage<Void> work = CompletableFuture.completedFuture(m.plan().work())
                 .thenCompose(todo -> todo.run(catalog, hosts, progress -> self.tell(new Told(m.id(), progress))));
         getContext().pipeToSelf(work, (done, failure) -> new Over(m, failure));
-        if (m.wish().isLong()) {
-            m.wish().replyTo().tell(decided(m));
+        if (m.request().isLong()) {
+            m.request().replyTo().tell(decided(m));
         }
         return decideNext();
     }
@@ -387,7 +387,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Behavior<Command> onOver(Over over) {
         Planned planned = over.planned();
         busy.remove(planned.id());
-        if (planned.wish().isLong()) {
+        if (planned.request().isLong()) {
             if (Deployment.isHandedOver(over.failure())) {
                 known.remove(planned.id()); // Its clients then ask the next leader.
             } else {
@@ -400,7 +400,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                     .forEach(this::onDue);
         } else {
             known.remove(planned.id());
-            planned.wish().replyTo().tell(over.failure() == null ? decided(planned) : Decided.refused(over.failure()));
+            planned.request()
+                    .replyTo()
+                    .tell(over.failure() == null ? decided(planned) : Decided.refused(over.failure()));
         }
         return this;
     }

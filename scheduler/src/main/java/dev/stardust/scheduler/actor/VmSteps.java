@@ -91,9 +91,20 @@ final class VmSteps {
         if (renewed || options.freshDisks().contains(name)) {
             VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
             requireOwnVolumes(fresh, before);
-            return changed(before, fresh, place, SpecChange.differences(before.spec(), fresh.spec()), true, false);
+            return changed(before, fresh, place, resetDifferences(before, fresh), true, false);
         }
         return keepingDisks(before, wanted, place, older);
+    }
+
+    /** Returns the fields that change together with a disk reset. A restored VM's saved state and its host's choices are not in the file. */
+    private List<String> resetDifferences(VmEntry before, VmEntry fresh) {
+        if (before.first() == null || options.back()) {
+            return SpecChange.differences(before.spec(), fresh.spec());
+        }
+        Set<String> fields =
+                new TreeSet<>(SpecChange.differences(before.asMade().spec(), fresh.spec()));
+        fields.addAll(SpecChange.outdated(before.spec(), fresh.spec()));
+        return List.copyOf(fields);
     }
 
     /**

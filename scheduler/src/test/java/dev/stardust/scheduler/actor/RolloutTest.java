@@ -330,6 +330,16 @@ final class RolloutTest {
     }
 
     @Test
+    void diskResetOfRestoredVmListsOnlyFieldsThatChangedInTheFile() throws Exception {
+        complete(begin(file("", 1, 64)));
+        restore(snapshot("memory"));
+        freshDisks = Set.of("v-1");
+
+        assertEquals(List.of("restart[]"), changes(file("", 1, 64)));
+        assertEquals(List.of("restart[memory]"), changes(file("", 1, 128)));
+    }
+
+    @Test
     void aRestoreOfDisksAndAResetBootTheCurrentRevision() throws Exception {
         complete(begin(file("", 1, 64)));
         SnapshotEntry old = snapshot(null);
