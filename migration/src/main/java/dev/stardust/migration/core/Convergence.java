@@ -28,7 +28,7 @@ public final class Convergence {
         this.limits = limits;
     }
 
-    /** What to do next. */
+    /** The step that follows a round. */
     public enum Step {
         CONTINUE,
         FINAL,

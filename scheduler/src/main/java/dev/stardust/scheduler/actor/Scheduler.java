@@ -240,7 +240,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private CompletionStage<WishPlan> decide(Wish request, String id) {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
-        return catalog.change("deciding", picture -> {
+        return catalog.change("planning a request", picture -> {
             OptionalLong term = catalog.leaderTerm();
             if (!decides()) {
                 throw new IllegalStateException("this node is not the leader");
