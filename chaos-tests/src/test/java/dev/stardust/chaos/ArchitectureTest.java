@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
-/** The arrows of the design: eight rooms, one direction. */
+/** Enforces the dependency rules between modules and packages. */
 class ArchitectureTest {
     private static final String OURS = "dev.stardust..";
     private static final String PEKKO = "org.apache.pekko..";
@@ -72,22 +72,22 @@ class ArchitectureTest {
             .dependOnClassesThat(resideInAnyPackage(PEKKO, RATIS, "io.aeron..", "java.net.http..")
                     .or(resideInAnyPackage(OURS)
                             .and(resideOutsideOfPackages(
-                                    // Files on this machine: what can be started from them.
+                                    // Inspects local kernels and ISO files.
                                     "dev.stardust.hypervisor.boot..",
-                                    // What system this machine has.
+                                    // Detects the operating system.
                                     "dev.stardust.hypervisor.libc..",
-                                    // Whom it believes.
+                                    // Trusts the cluster's certificate authority.
                                     "dev.stardust.cluster.security..",
-                                    // Volumes served to programs on this machine.
+                                    // Serves volumes over NBD.
                                     "dev.stardust.hypervisor.nbd..",
                                     "dev.stardust.vm.disk..",
-                                    // What devices can be asked for.
+                                    // Parses device options.
                                     "dev.stardust.vm.device..",
-                                    // How ports are written.
+                                    // Parses port options.
                                     "dev.stardust.vm.network..",
-                                    // VMs in files of this machine.
+                                    // Reads and writes bundles.
                                     "dev.stardust.vm.bundle..",
-                                    // A store on this machine.
+                                    // Works on a local store.
                                     "dev.stardust.chunk.offline..",
                                     "dev.stardust.chunk.format..",
                                     "dev.stardust.chunk.volume..",
@@ -100,9 +100,9 @@ class ArchitectureTest {
                                     // Backups.
                                     "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",
-                                    // What the API is made of.
+                                    // The API's request and response types.
                                     "dev.stardust.ops.resource..",
-                                    // Images made on this machine.
+                                    // Builds images, copies files and starts local nodes.
                                     "dev.stardust.ops.build..",
                                     "dev.stardust.ops.copy..",
                                     "dev.stardust.ops.demo..",

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Whatever a user gets wrong: a message that says what to do, an exit code of its kind, nothing half-made left. */
+/** Checks that each user error gives a helpful message and the right exit code, and leaves nothing half-created. */
 class BadInputTest {
     private static final int USAGE = 2;
     private static final int NOT_FOUND = 3;
@@ -66,7 +66,7 @@ class BadInputTest {
     }
 
     @Test
-    void anUnknownFieldIsToldWithFileLineFieldAndTheNearestKnown() throws IOException, InterruptedException {
+    void unknownFieldIsReportedWithItsLocationAndASuggestion() throws IOException, InterruptedException {
         Path file = spec(
                 """
                 name: bad
@@ -81,7 +81,7 @@ class BadInputTest {
     }
 
     @Test
-    void malformedFieldsAreAllToldAtOnce() throws IOException, InterruptedException {
+    void allMalformedFieldsAreReportedAtOnce() throws IOException, InterruptedException {
         Path file = spec(
                 """
                 name: Bad Name
@@ -99,7 +99,7 @@ class BadInputTest {
     }
 
     @Test
-    void whatIsMissingIsNamed() throws IOException, InterruptedException {
+    void missingImagesAndVmsAreNamed() throws IOException, InterruptedException {
         Path file = spec(
                 """
                 name: bad
@@ -128,16 +128,16 @@ class BadInputTest {
     }
 
     @Test
-    void aHostThatIsAbsentCannotBeMigratedTo() throws IOException, InterruptedException {
+    void migrationToAnUnknownHostIsRefused() throws IOException, InterruptedException {
         cli.run("run", "--name", "stays", "--memory", "32MiB").ok();
         cli.run("migrate", "stays", "--to", "absent").refused(NOT_FOUND, "no host absent", "stardust node ls");
-        cli.run("migrate", "stays", "--to", "node-1").refused(CONFLICT, "on node-1 already");
+        cli.run("migrate", "stays", "--to", "node-1").refused(CONFLICT, "is already on node-1");
         assertEquals("running", cluster.vm(node, "stays").path("state").asText());
         cli.run("rm", "--force", "stays").ok();
     }
 
     @Test
-    void tooLittleMemoryIsToldWithTheFiguresOfEachHost() throws IOException, InterruptedException {
+    void insufficientMemoryIsReportedForEachHost() throws IOException, InterruptedException {
         Path file = spec(
                 """
                 name: big
@@ -159,7 +159,7 @@ class BadInputTest {
     }
 
     @Test
-    void aNodeThatDoesNotAnswerIsTold() throws IOException, InterruptedException {
+    void unreachableNodeIsReported() throws IOException, InterruptedException {
         cli.run("ps", "--node", "127.0.0.1:1")
                 .refused(REFUSED, "no node answers at 127.0.0.1:1", "stardust node start");
         cli.run("ps", "--node", "absent.invalid:7700").refused(REFUSED, "absent.invalid", "--node");
@@ -174,7 +174,7 @@ class BadInputTest {
     }
 
     @Test
-    void aNodeRefusesAPortOrAFolderThatIsInUse() throws IOException, InterruptedException {
+    void nodeRefusesAPortOrDataDirectoryInUse() throws IOException, InterruptedException {
         Path other = folder.resolve("other");
         start(other, node.portBase()).refused(REFUSED, Integer.toString(node.portBase()), "--port-base");
         start(node.data(), LocalCluster.freePortBase(1))
@@ -182,7 +182,7 @@ class BadInputTest {
     }
 
     @Test
-    void aNodeRefusesADataFolderOfANewerVersionAndLeavesItAlone() throws IOException, InterruptedException {
+    void nodeRefusesADataDirectoryOfANewerVersionWithoutChangingIt() throws IOException, InterruptedException {
         Path newer = Files.createDirectories(folder.resolve("newer"));
         String text =
                 Files.readString(node.data().resolve("id.json")).replaceFirst("stardust-node 1 ", "stardust-node 2 ");
@@ -207,7 +207,7 @@ class BadInputTest {
     }
 
     @Test
-    void theCommandToMendKvmIsToldBeforeAnythingIsInstalled() throws IOException, InterruptedException {
+    void remedyForKvmIsPrintedBeforeAnythingIsInstalled() throws IOException, InterruptedException {
         Files.setPosixFilePermissions(folder, java.nio.file.attribute.PosixFilePermissions.fromString("rwxr-xr-x"));
         Path device = Files.createFile(folder.resolve("kvm"));
         Files.setPosixFilePermissions(device, java.nio.file.attribute.PosixFilePermissions.fromString("rw-------"));
@@ -221,7 +221,7 @@ class BadInputTest {
         run(List.of("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", full.toString()));
         try {
             start(full, LocalCluster.freePortBase(1))
-                    .refused(REFUSED, full.toString(), "is full", "8 MiB are left", "free some space");
+                    .refused(REFUSED, full.toString(), "is full", "8 MiB are left", "Free some space");
         } finally {
             run(List.of("umount", "-l", full.toString()));
         }
@@ -252,7 +252,7 @@ class BadInputTest {
         if (System.getProperty("user.name").equals("root")) {
             command.addAll(List.of("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"));
         }
-        // The script alone: the source tree need not be readable for the other user, so it comes by standard text.
+        // The script is passed as text, because the other user may not be able to read the source tree.
         String script = Files.readString(Cli.home().resolve("scripts/preflight.sh"));
         command.addAll(List.of("bash", "-c", "root=/tmp\n" + script + "\npreflight test; echo went on"));
         Answer answer =

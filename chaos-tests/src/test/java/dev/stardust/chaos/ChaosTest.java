@@ -11,14 +11,14 @@ import org.junit.jupiter.api.Timeout;
 class ChaosTest {
     @Test
     @Timeout(600)
-    void noVmRunsTwiceAndEachRunsAgainThroughTwoFaults() {
+    void vmsRecoverFromTwoFaultsAndNeverRunTwice() {
         assertEquals(0, Tools.run("chaos", "--faults", "host-frozen,deafened", "--seed", "24"));
     }
 
     @Test
     @Tag("soak")
     @Timeout(value = 6, unit = TimeUnit.HOURS)
-    void norThroughTwoHundred() {
+    void vmsRecoverFromTwoHundredFaultsAndNeverRunTwice() {
         assertEquals(0, Tools.run("chaos", "--rounds", "200"));
     }
 }

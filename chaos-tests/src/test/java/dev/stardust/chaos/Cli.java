@@ -27,15 +27,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * The {@code stardust} command as a user meets it: output, errors and an exit code. It runs in the test's JVM, which
- * saves the start of one; {@link #command} is for tests that need signals, a terminal or a process of its own.
+ * Runs {@code stardust} commands and captures their output and exit code. Commands run in the test's JVM, which saves a
+ * JVM start; {@link #command} is for tests that need signals, a terminal or a separate process.
  */
 public final class Cli {
     private static final int TIMEOUT_S = 120;
     private static final Path NO_INPUT = Path.of("/dev/null");
     private final Map<String, String> environment;
 
-    /** A command that talks to nobody in particular. */
+    /** Creates a CLI that is not configured for any node. */
     Cli() {
         this(Map.of());
     }
@@ -44,7 +44,7 @@ public final class Cli {
         this.environment = environment;
     }
 
-    /** A command that talks to a node, told to it as users tell it: by the environment. */
+    /** Creates a CLI that finds its node through environment variables, as users configure it. */
     public static Cli of(LocalCluster nodes, Member member) {
         return new Cli(Map.of(
                 "STARDUST_NODE",
@@ -53,20 +53,22 @@ public final class Cli {
                 nodes.tokenFile().toString()));
     }
 
-    /** What it is started with beside this process's environment. */
+    /** Returns the variables that are added to this process's environment. */
     public Map<String, String> environment() {
         return environment;
     }
 
-    /** What a command answered. */
+    /** The exit code and output of a command. */
     public record Answer(int code, String out, String err) {
-        /** It went well. */
+        /** Asserts that the command succeeded. */
         public Answer ok() {
             assertEquals(0, code, this::toString);
             return this;
         }
 
-        /** It was refused with this code, in one line for the user that has all of these words. */
+        /**
+         * Asserts that the command failed with this exit code and an error message that contains all of these phrases.
+         */
         public Answer refused(int wanted, String... words) {
             assertEquals(wanted, code, this::toString);
             assertTrue(err.startsWith("stardust: "), this::toString);
@@ -77,7 +79,7 @@ public final class Cli {
             return this;
         }
 
-        /** What it printed, as JSON. */
+        /** Parses the standard output as JSON. */
         public JsonNode json() {
             try {
                 return new ObjectMapper().readTree(ok().out());
@@ -87,7 +89,7 @@ public final class Cli {
         }
     }
 
-    /** The command line of the command in a JVM like the launcher's. */
+    /** Returns the command line that runs the CLI in a JVM like the launcher's. */
     public static List<String> command(List<String> javaFlags, String... args) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -101,14 +103,14 @@ public final class Cli {
         return command;
     }
 
-    /** Runs the command to its end. */
+    /** Runs the command and waits for it to exit. */
     public Answer run(String... args) throws IOException, InterruptedException {
         // A node inherits the descriptors of the process that starts it.
         boolean startsNode = args.length > 1 && args[0].equals("node") && args[1].equals("start");
         return startsNode ? run(List.of(), args) : inThisJvm(NO_INPUT, args);
     }
 
-    /** Runs the command to its end in a JVM of its own, with these flags. */
+    /** Runs the command in a separate JVM with these flags. */
     public Answer run(List<String> javaFlags, String... args) throws IOException, InterruptedException {
         return finish(command(javaFlags, args), environment, TIMEOUT_S);
     }
@@ -118,7 +120,7 @@ public final class Cli {
         return finish(command(List.of(), args), environment, 5 * TIMEOUT_S);
     }
 
-    /** Runs the command to its end; a file is what it reads. */
+    /** Runs the command with a file as its standard input. */
     public Answer fed(Path input, String... args) throws IOException, InterruptedException {
         return inThisJvm(input, args);
     }
@@ -150,7 +152,7 @@ public final class Cli {
         }
     }
 
-    /** Runs any program to its end. */
+    /** Runs any program and waits for it to exit. */
     static Answer finish(List<String> command, Map<String, String> environment, int timeoutS)
             throws IOException, InterruptedException {
         Path out = Files.createTempFile("stardust-cli-", ".out");
@@ -178,7 +180,7 @@ public final class Cli {
         return new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
     }
 
-    /** The project's folder: tests run in the folder of their module. */
+    /** Returns the project's root. Tests run in the directory of their module. */
     static Path home() {
         return Path.of("").toAbsolutePath().getParent();
     }

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A user's way through all commands on one node, in order. */
+/** Walks through the basic commands on one node, in order. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class CliTest {
     private static final int TIMEOUT_MS = 60_000;
@@ -65,7 +65,7 @@ class CliTest {
 
     @Test
     @Order(1)
-    void nodeStartRunsAStandbyNodeThatInitMakesACluster() throws IOException, InterruptedException {
+    void nodeStartsInStandbyAndInitCreatesACluster() throws IOException, InterruptedException {
         startNode();
         nodes.awaitState(node, "standby", TIMEOUT_MS);
         cli.run("ps").refused(REFUSED, "in no cluster", "stardust cluster init");
@@ -105,7 +105,7 @@ class CliTest {
 
     @Test
     @Order(3)
-    void imageImportTellsTheDigestAndLsListsIt() throws Exception {
+    void imageImportPrintsTheDigestAndLsListsTheImage() throws Exception {
         String wanted = HexFormat.of()
                 .formatHex(java.security.MessageDigest.getInstance("SHA-256").digest(Files.readAllBytes(image)));
         Answer imported = cli.run("image", "import", image.toString()).ok();
@@ -198,7 +198,7 @@ class CliTest {
 
     @Test
     @Order(6)
-    void stopStartAndRmGoTheirWays() throws IOException, InterruptedException {
+    void stopStartAndRmChangeTheVmsState() throws IOException, InterruptedException {
         cli.run("rm", "solo").refused(CONFLICT, "solo", "running", "--force");
         assertEquals("solo\n", cli.run("stop", "solo").ok().out());
         assertEquals("stopped", state("solo"));
@@ -213,7 +213,7 @@ class CliTest {
 
     @Test
     @Order(7)
-    void aVmWhoseGuestEndsByItselfIsShownSo() throws IOException, InterruptedException {
+    void guestThatExitsIsShownAsEnded() throws IOException, InterruptedException {
         cli.run("run", "--name", "brief", "--memory", "32MiB", "--args", "run_s=1")
                 .ok();
         LocalCluster.await("it has ended", TIMEOUT_MS, () -> nodes.client(node)
@@ -259,7 +259,7 @@ class CliTest {
 
     @Test
     @Order(9)
-    void aNodeToldToEndEndsAndItsVmsLiveOn() throws IOException, InterruptedException {
+    void vmsSurviveAGracefulNodeShutdown() throws IOException, InterruptedException {
         cli.run("run", "--name", "lasting", "--memory", "32MiB").ok();
         started.destroy();
         assertTrue(started.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "node start ends on SIGTERM");
@@ -271,7 +271,7 @@ class CliTest {
 
     @Test
     @Order(10)
-    void aNodeEndsWithItsCommandThatIsKilledAndItsVmsLiveOn() throws IOException {
+    void nodeExitsWhenItsCommandIsKilledAndVmsSurvive() throws IOException {
         startNode();
         nodes.awaitState(node, "member", TIMEOUT_MS);
         started.toHandle().destroyForcibly();

@@ -34,8 +34,8 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the demo as a user does, then breaks what each claim says, once, on the kept cluster, and sees the checker fail
- * that claim. What can be put back is put back; what cannot comes last.
+ * Runs the demo as a user does. Then violates each of the demo's checks once, on the kept cluster, and expects that
+ * check to fail. Reversible faults are undone; the others come last.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DemoTest {
@@ -72,7 +72,7 @@ class DemoTest {
 
     @BeforeAll
     static void runTheDemo() throws IOException, InterruptedException {
-        // They are bound minutes later, when another test may have the lower half of the same hundred.
+        // The ports are bound minutes later, when another test may use the lower half of the same range of 100.
         portBase = LocalCluster.freePortBase(8) + 50;
         Path kept = Files.createDirectories(folder.resolve("kept"));
         cluster = new LocalCluster(kept);
@@ -104,7 +104,7 @@ class DemoTest {
 
     @Test
     @Order(1)
-    void theDemoEndsWellAndEveryClaimHolds() throws IOException {
+    void demoSucceedsAndAllChecksPass() throws IOException {
         assertEquals(0, demo.code(), demo::toString);
         assertEquals("", demo.err(), "nothing to complain about");
         assertEquals(
@@ -124,7 +124,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aSecondNodeProcessIsSeen() throws IOException {
+    void detectsASecondNodeProcess() throws IOException {
         Process second = LookAlikeWorker.startNode(from.data());
         try {
             LocalCluster.await(
@@ -141,7 +141,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aHostWithoutItsShareOfChunksIsSeen() throws IOException {
+    void detectsAHostWithoutItsShareOfChunks() throws IOException {
         Path segments = dead.data().resolve("segments");
         Path away = dead.data().resolve("segments-away");
         Files.move(segments, away);
@@ -155,7 +155,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void anotherImageThanTheGuestsReadIsSeen() throws IOException {
+    void detectsAnImageThatDiffersFromWhatGuestsRead() throws IOException {
         Path image = folder.resolve("image-copy");
         Files.copy(Path.of(expected.image()), image);
         try (RandomAccessFile copy = new RandomAccessFile(image.toFile(), "rw")) {
@@ -171,7 +171,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aGuestThatReadAnotherDiskIsSeen() throws IOException {
+    void detectsAGuestThatReadDifferentDiskData() throws IOException {
         try (InPlace log = new InPlace(from.serialLog(vmOn(from)))) {
             log.replaceFirst("disk sha256=[0-9a-f]{8}", "disk sha256=00000000");
             assertFails(Set.of(DIGESTS));
@@ -181,7 +181,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aSecondGuestOfAVmIsSeen() throws IOException {
+    void detectsAVmThatRunsTwice() throws IOException {
         Process second = LookAlikeWorker.start(vmOn(from), restarted.data());
         try {
             assertFails(Set.of(RUNS_ONCE));
@@ -193,7 +193,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aGuestThatStandsStillIsSeen() throws IOException, InterruptedException {
+    void detectsAFrozenGuest() throws IOException, InterruptedException {
         String vm = vmOn(from);
         Set<Integer> processes = new TreeSet<>();
         expected.running().keySet().forEach(each -> GuestThread.of(from.data(), each)
@@ -218,7 +218,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aGuestThatComplainsIsSeen() throws IOException {
+    void detectsAGuestThatReportsAnError() throws IOException {
         try (InPlace log = new InPlace(from.serialLog(vmOn(from)))) {
             log.replaceFirst("^ready$", "error");
             assertFails(Set.of(CHECKS));
@@ -228,7 +228,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aMissingHeartbeatOfTheMigratedGuestIsSeen() throws IOException {
+    void detectsAMissingHeartbeatOfTheMigratedGuest() throws IOException {
         long n = expected.heartbeatBeforeMigration() + 1;
         try (InPlace log = new InPlace(restarted.serialLog(expected.migrated()))) {
             log.replaceFirst("^hb n=" + n + " ", "xx n=" + n + " ");
@@ -239,7 +239,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aVmThatIsLeftBehindOnTheSourceIsSeen() throws IOException {
+    void detectsAVmLeftOnTheMigrationSource() throws IOException {
         Path left = Files.createDirectories(from.data().resolve("vms").resolve(expected.migrated()));
         try {
             assertFails(Set.of(SOURCE_CLEAN));
@@ -251,7 +251,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aGuestThatStoodStillWithItsNodeIsSeen() throws IOException {
+    void detectsAGuestThatPausedWhileItsNodeWasDown() throws IOException {
         String vm = expected.heartbeatsBeforeNodeKill().keySet().stream()
                 .filter(v -> !v.equals(expected.migrated()))
                 .findFirst()
@@ -269,7 +269,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aVmThatTheRestartedNodeDoesNotShowIsSeen() throws IOException {
+    void detectsAVmThatTheRestartedNodeDoesNotShow() throws IOException {
         try (LyingApi api =
                 new LyingApi(cluster.client(restarted), vmOn(restarted), vm -> vm.put("state", "unknown"))) {
             assertEquals(Set.of(TAKEN_UP), failed(new Checker(expected, api.client())));
@@ -279,7 +279,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aLostVmThatIsShownAsRunningIsSeen() throws IOException {
+    void detectsALostVmShownAsRunning() throws IOException {
         String vm = expected.lost().keySet().iterator().next();
         try (LyingApi api = new LyingApi(cluster.client(restarted), vm, v -> v.put("state", "running"))) {
             assertEquals(Set.of(LOST_SHOWN), failed(new Checker(expected, api.client())));
@@ -289,7 +289,7 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void aGuestOfTheKilledHostThatRunsIsSeen() throws IOException {
+    void detectsARunningGuestOfTheKilledHost() throws IOException {
         Process ghost =
                 LookAlikeWorker.start(expected.lost().keySet().iterator().next(), dead.data());
         try {
@@ -301,7 +301,7 @@ class DemoTest {
 
     @Test
     @Order(3)
-    void spoiltMemoryIsFoundByTheGuest() throws IOException {
+    void guestDetectsCorruptedMemory() throws IOException {
         String vm = vmOn(from);
         int pid = LocalCluster.workerProcesses(from).get(0).pid();
         assertTrue(GuestMemory.spoil(pid, 128 * MIB, 8 * MIB, 128 * MIB) >= 1, "the guest's RAM was found");
@@ -314,7 +314,7 @@ class DemoTest {
     @Test
     @Order(4)
     @Tag("soak")
-    void aDiskThatIsNotWhatTheMigratedGuestWroteIsFoundByIt() throws IOException {
+    void migratedGuestDetectsACorruptedDisk() throws IOException {
         Path delta =
                 restarted.data().resolve("vms").resolve(expected.migrated()).resolve("disk-0.delta");
         try (RandomAccessFile file = new RandomAccessFile(delta.toFile(), "rw")) {
@@ -333,7 +333,7 @@ class DemoTest {
     @Test
     @Order(5)
     @Tag("soak")
-    void aKilledWorkerIsSeenInAllThatItTakes() {
+    void killedWorkerFailsAllAffectedChecks() {
         LocalCluster.workerProcesses(restarted)
                 .forEach(w -> ProcessHandle.of(w.pid()).ifPresent(ProcessHandle::destroyForcibly));
         LocalCluster.await("it is gone", TIMEOUT_MS, () -> LocalCluster.workerProcesses(restarted)
@@ -363,7 +363,7 @@ class DemoTest {
                     () -> ProcessTable.of("dev.stardust.ops.node.NodeMain", gone)
                                     .size()
                             == 3);
-            // TERM runs the same hook as Ctrl-C; INT is ignored by what a shell started in the background.
+            // SIGTERM runs the same hook as Ctrl-C; a process that a shell started in the background ignores SIGINT.
             signal("-TERM", (int) running.pid());
             assertTrue(running.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "it ends");
             assertEquals(List.of(), ProcessTable.of("dev.stardust.ops.node.NodeMain", gone));
@@ -381,7 +381,7 @@ class DemoTest {
         assertEquals(new TreeSet<>(claims), failed(new Checker(expected, cluster.client(restarted))));
     }
 
-    /** The claims that failed, by the names of this class; one without a name stands with its text. */
+    /** Returns the failed checks as this class's constants, or as their full text if there is no constant. */
     private static Set<String> failed(Checker checker) {
         List<String> names = List.of(
                 NODE_PROCESSES,

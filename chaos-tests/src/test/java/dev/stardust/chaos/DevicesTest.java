@@ -26,15 +26,15 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A VM that starts from an ISO file, with every kind of device, on two confined nodes in network namespaces: the way of
- * its network from one host to the other and away, in order.
+ * Boots a VM with every kind of device from an ISO file, on two confined nodes in network namespaces. The tests run in
+ * order and follow its network through a node restart, a migration and its removal.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DevicesTest {
     private static final int TIMEOUT_MS = 60_000;
     private static final int PORT_BASE = 7700;
 
-    /** Port 18080, listened at. */
+    /** A socket listening on port 18080, as /proc/net/tcp shows it. */
     private static final String FORWARDED = String.format(":%04X 00000000:0000 0A", 18_080);
 
     private static final int USAGE = 2;
@@ -106,7 +106,7 @@ class DevicesTest {
         return External.run(10, command);
     }
 
-    /** Names of the taps on the bridge of a host's guests. */
+    /** Returns the names of the tap devices on a host's guest bridge. */
     private static List<String> taps(Namespace where) {
         if (!ip(where, "-o", "link").contains(": sdbr0:")) {
             return List.of();
@@ -115,7 +115,7 @@ class DevicesTest {
         return found.results().map(result -> result.group(1)).toList();
     }
 
-    /** Of guests behind NAT: each has a tap, or a port that its QEMU forwards. */
+    /** Counts the guests behind NAT: each has a tap device, or a port that its QEMU forwards. */
     private static int networks(Namespace where) {
         String sockets = External.run(10, List.of("ip", "netns", "exec", where.name(), "cat", "/proc/net/tcp"));
         return taps(where).size() + (sockets.contains(FORWARDED) ? 1 : 0);
@@ -135,7 +135,7 @@ class DevicesTest {
 
     @Test
     @Order(1)
-    void anIsoFileIsImportedAndStartedWithTheDevicesAskedFor() throws IOException, InterruptedException {
+    void isoIsImportedAndBootedWithTheRequestedDevices() throws IOException, InterruptedException {
         cli.run(
                         "run",
                         iso.toString(),
@@ -158,10 +158,10 @@ class DevicesTest {
 
     @Test
     @Order(2)
-    void itsDevicesAreShownAndItsBalloonIsSet() throws IOException, InterruptedException {
+    void inspectShowsDevicesAndBalloonSize() throws IOException, InterruptedException {
         cli.run("balloon", VM, "16MiB").ok();
         String shown = cli.run("inspect", VM).ok().out();
-        // QEMU does not tell what its balloon is set to.
+        // QEMU does not report the balloon's target size.
         assertTrue(
                 shown.matches("(?s).*\nhypervisor +qemu.*\nballoon.*|.*\nballoon +target\\.bytes=16\\.0 MiB.*"), shown);
         assertTrue(shown.matches("(?s).*\nrng.*\ncd.*"), shown);
@@ -172,7 +172,7 @@ class DevicesTest {
 
     @Test
     @Order(4)
-    void theSameIsoIsNotImportedTwiceAndAnEntryThatIsNotThereIsRefusedByName()
+    void isoIsImportedOnceAndAnUnknownBootEntryIsRefused()
             throws IOException, InterruptedException {
         Cli.Answer answer = cli.run("run", iso.toString(), "--name", "other", "--iso-entry", "none");
         assertTrue(answer.code() != 0 && answer.err().contains("has no entry none"), answer::toString);
@@ -182,7 +182,7 @@ class DevicesTest {
 
     @Test
     @Order(5)
-    void aVmWithDevicesIsNoBase() throws IOException, InterruptedException {
+    void vmWithExtraDevicesCannotBeSavedAsABase() throws IOException, InterruptedException {
         cli.run("run", "--name", "rich", "--rng", "--save-base", "warm", "--save-when", "ready")
                 .refused(REFUSED, "more devices than disks");
         cli.run("inspect", "rich").refused(3, "rich");
@@ -200,7 +200,7 @@ class DevicesTest {
 
     @Test
     @Order(7)
-    void itMovesWithItsDevicesAndItsNetworkMovesWithIt() throws IOException, InterruptedException {
+    void migrationMovesDevicesAndNetwork() throws IOException, InterruptedException {
         String addresses = addresses(member(0));
         LocalCluster.await("the VM is known again", TIMEOUT_MS, () -> nodes.client(member(0))
                 .get("/vms/" + VM)
@@ -214,7 +214,7 @@ class DevicesTest {
         LocalCluster.await("nothing is left of it on node-1", TIMEOUT_MS, () -> networks(first) == 0);
     }
 
-    /** Of hardware and of IP, as the node notes them. */
+    /** Returns the MAC and IP address that the node has recorded. */
     private static String addresses(Member host) throws IOException {
         Path file = host.data().resolve("network.json");
         if (!Files.exists(file)) {
@@ -229,7 +229,7 @@ class DevicesTest {
 
     @Test
     @Order(8)
-    void itsNetworkGoesWithIt() throws IOException, InterruptedException {
+    void removalTearsDownTheNetwork() throws IOException, InterruptedException {
         cli.run("rm", "--force", VM).ok();
         assertEquals(0, networks(second));
         assertFalse(ip(second, "-o", "link").contains("sdbr0"));

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A drained host that dies with a VM which no other host could take. */
+/** Kills a drained host that still has a VM which no other host could take. */
 @Tag("soak")
 @Timeout(400)
 class DrainFaultTest {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What an operator does with a cluster of five hosts, each in a network namespace of its own, in order. */
+/** Runs operator commands, in order, on a cluster of five hosts in separate network namespaces. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("alone")
 @Tag("soak")
@@ -46,7 +46,7 @@ class FiveHostsTest {
     static void startNodes() throws IOException {
         network = Network.create("sdfive", "10.213.5.");
         nodes = new LocalCluster(folder);
-        // The last two have one name.
+        // The last two nodes have the same name.
         for (String name : List.of("h1", "h2", "h3", "h4", "h5", "h5")) {
             Network.Namespace place = network.add("n" + (nodes.members().size() + 1));
             Member member = nodes.add(name, place.address(), PORT_BASE, place::wrap);
@@ -71,7 +71,7 @@ class FiveHostsTest {
 
     @Test
     @Order(1)
-    void fiveHostsJoinAlsoAtOnceAndOneOfTwoWithTheSameNameIsRefused() throws Exception {
+    void fiveHostsJoinConcurrentlyAndADuplicateNameIsRefused() throws Exception {
         at(1).run("cluster", "init").ok();
         List<CompletableFuture<Answer>> joining = new ArrayList<>();
         for (int host = 2; host <= 6; host++) {
@@ -144,7 +144,7 @@ class FiveHostsTest {
     /** Every host has 4,096 MiB. */
     @Test
     @Order(3)
-    void noHostIsOverbookedByWhatComesAtTheSameTime() throws Exception {
+    void concurrentRequestsDoNotOvercommitAHost() throws Exception {
         List<Answer> runs = atOnce(
                 List.of("run", "--name", "big-1", "--memory", "2100MiB", "--host", "h1"),
                 List.of("run", "--name", "big-2", "--memory", "2100MiB", "--host", "h1"));
@@ -191,7 +191,7 @@ class FiveHostsTest {
         });
         at(3).run("rm", "--force", "m-1", "m-2", "m-3").ok();
 
-        // The same again, then with fewer, each asked of another host.
+        // Deploy the same file again, then one with fewer VMs, each through a different host.
         at(4).run("deploy", file.toString()).ok();
         Files.writeString(file, "name: many\nvms: [{name: m, count: 2, memory: 32MiB}]\n");
         at(1).run("deploy", "--prune", file.toString()).ok();

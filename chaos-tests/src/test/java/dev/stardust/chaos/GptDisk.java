@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32;
 
-/** Writes a GPT with one partition (UEFI specification 2.10, chapter 5) into a disk: sectors of 512 bytes, 128 entries. */
+/** Writes a GPT with one partition (UEFI specification 2.10, chapter 5) to a disk: 512-byte sectors, 128 entries. */
 final class GptDisk {
     static final int START_BYTE = 1 << 20;
     static final String PARTITION = "01234567-89ab-cdef-0123-456789abcdef";
@@ -19,7 +19,7 @@ final class GptDisk {
 
     private GptDisk() {}
 
-    /** Gives a disk that is there a partition of all but 1 MiB at its beginning and at its end. */
+    /** Adds a partition that covers an existing disk, except for its first and last MiB. */
     static void partition(Path disk) throws IOException {
         try (FileChannel file = FileChannel.open(disk, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             long sectors = file.size() / SECTOR_BYTES;

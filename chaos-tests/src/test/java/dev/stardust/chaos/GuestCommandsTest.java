@@ -30,8 +30,8 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The whole way from the command line over two nodes to an agent. The agent is the real one, as a process of this host that listens where
- * the machine of a VM, whose guest is the test guest, would have its port.
+ * Tests guest commands end to end: from the CLI through two nodes to the guest agent. The real agent runs as a process
+ * on this host, and listens on the agent socket of a VM that runs the test guest.
  */
 @Timeout(120)
 class GuestCommandsTest {
@@ -62,13 +62,13 @@ class GuestCommandsTest {
                 nodes.tokenFile().toString());
         cli.run("run", "--name", "bare", "--memory", "32MiB", "--host", host.name())
                 .ok();
-        // Named as a kernel of the user's, it may have an agent.
+        // A VM with a user-supplied kernel may have an agent, so the test guest is passed as one.
         String kernel = TestGuest.extract(folder).toString();
         cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name())
                 .ok();
         Path program = Cli.home().resolve("vm-actor/target/classes/dev/stardust/vm/agent/stardust-agent");
         Path socket = host.vmFolder("web").resolve("agent.sock");
-        Files.deleteIfExists(socket); // QEMU has put its own port there.
+        Files.deleteIfExists(socket); // QEMU has created its own socket at that path.
         startAgent(program, socket);
         LocalCluster.await(
                 "it is ready",
@@ -96,19 +96,19 @@ class GuestCommandsTest {
     }
 
     @Test
-    void aCommandsOutputErrorsAndCodeAreThoseOfExec() throws Exception {
+    void execReturnsTheCommandsOutputErrorsAndExitCode() throws Exception {
         Cli.Answer answer =
                 cli.run("exec", "-e", "A=b", "-w", "/usr", "web", "sh", "-c", "echo $A; pwd; echo bad >&2; exit 7");
         assertEquals(new Cli.Answer(7, "b\n/usr\n", "bad\n"), answer);
         assertEquals(143, cli.run("exec", "web", "sh", "-c", "kill -TERM $$").code());
-        // Whoever asks for a terminal where there is none here has one there.
+        // With -t the guest command gets a terminal even if the CLI has none.
         cli.run("exec", "-t", "web", "test", "-t", "1").ok();
         cli.run("exec", "web", "no-such-program").refused(127, "no-such-program");
         assertTrue(cli.run("ps").ok().out().matches("(?s).*\nweb +running \\(ready\\) .*"));
     }
 
     @Test
-    void aVmWithoutAnAgentOrNoneAtAllIsAFailureOfOurs() throws Exception {
+    void missingVmOrAgentGivesStardustsOwnExitCode() throws Exception {
         cli.run("exec", "bare", "true").refused(OWN_FAILURE, "no agent runs in the guest of VM bare");
         cli.run("exec", "nobody", "true").refused(OWN_FAILURE, "no VM nobody");
         cli.run("attach", "web").refused(OWN_FAILURE, "web is there for no command");
@@ -116,7 +116,7 @@ class GuestCommandsTest {
     }
 
     @Test
-    void aShellAtATerminalEchoesFollowsItsSizeAndIsInterrupted() throws Exception {
+    void interactiveShellEchoesResizesAndHandlesInterrupts() throws Exception {
         List<String> command = Cli.command(List.of(), "exec", "-it", "web", "sh");
         String line = Stream.concat(
                         Stream.of("stty cols 91 rows 33; exec"),
@@ -132,11 +132,11 @@ class GuestCommandsTest {
             }
             long echoMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began) / 20;
             assertTrue(echoMs < 200, echoMs + " ms a key");
-            Thread.sleep(500); // Who thinks for a while has not left.
+            Thread.sleep(500); // A pause in typing must not close the session.
             pty.send("j");
             pty.expect("j", LIMIT);
             pty.send("\3");
-            pty.expect("\n", LIMIT); // The shell has thrown the line away.
+            pty.expect("\n", LIMIT); // The shell has discarded the line.
             pty.send("\rsh -c 'echo u''p; exec sleep 100'\r");
             pty.expect("up", LIMIT);
             pty.send("\3");
@@ -149,7 +149,7 @@ class GuestCommandsTest {
     }
 
     @Test
-    void whatIsPipedInGoesThroughAndAnInterruptReachesTheCommand() throws Exception {
+    void pipedInputAndInterruptsReachTheCommand() throws Exception {
         Path input = folder.resolve("input");
         byte[] bytes = new byte[3_000_000];
         new Random(5).nextBytes(bytes);
@@ -191,7 +191,7 @@ class GuestCommandsTest {
     }
 
     private static Process start(List<String> arguments, Path input, Path output) throws Exception {
-        // Who runs tests in the background may have interrupts ignored, which processes inherit.
+        // Tests that run in the background may have SIGINT ignored, which child processes inherit.
         List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
         command.addAll(Cli.command(List.of(), arguments.toArray(String[]::new)));
         ProcessBuilder builder = new ProcessBuilder(command)
@@ -211,7 +211,7 @@ class GuestCommandsTest {
     }
 
     @Test
-    void filesAndFoldersAreCopiedBothWays() throws Exception {
+    void filesAndDirectoriesAreCopiedBothWays() throws Exception {
         Path source = folder.resolve("source");
         byte[] bytes = new byte[2_000_000];
         new Random(6).nextBytes(bytes);

@@ -5,7 +5,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Spoils a running guest's RAM from outside, through {@code /proc/PID/mem} of its worker. */
+/** Corrupts a running guest's RAM from outside, through {@code /proc/PID/mem} of its worker. */
 final class GuestMemory {
     private static final long PAGE = 4096;
 

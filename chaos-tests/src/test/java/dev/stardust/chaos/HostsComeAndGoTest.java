@@ -20,7 +20,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Of four hosts one is left at the end, with the image that only the first was given, and with the VM that ran on that. */
+/**
+ * Shrinks a cluster from four hosts to one. The last host must have the image that was imported on the first, and the
+ * VM that ran there.
+ */
 @Tag("alone")
 @Timeout(600)
 class HostsComeAndGoTest {
@@ -30,7 +33,7 @@ class HostsComeAndGoTest {
     private LocalCluster nodes;
 
     @Test
-    void hostsAreDrainedLeaveAndAreRemovedAndTheOthersHaveAll(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void dataAndVmsSurviveDrainLeaveAndRemovalOfHosts(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {
             nodes = cluster.nodes();
@@ -48,7 +51,7 @@ class HostsComeAndGoTest {
                             Files.write(folder.resolve("unread"), unread).toString())
                     .ok();
             drainAlone(cli);
-            // Of one answer, since a guest that has just started may add a chunk at any time.
+            // Both numbers come from one response, since a guest that has just started may add a chunk at any time.
             String status = cli.run("cluster", "status").ok().out();
             assertTrue(
                     status.matches("(?s).*\nchunks +(\\d+) on this node.* \\1 chunks have only one copy\n.*"), status);
@@ -57,7 +60,7 @@ class HostsComeAndGoTest {
             Member second = join("node-2", ports);
             Member third = join("node-3", ports + 10);
             Member last = join("node-4", ports + 20);
-            LocalCluster.killNode(last); // From its second start on Ratis knows it for a listener.
+            LocalCluster.killNode(last); // From its second start on, Ratis treats the node as a listener.
             nodes.start(last);
             nodes.awaitState(last, "member", LIMIT_MS);
             cli = Cli.of(nodes, last);
@@ -114,7 +117,7 @@ class HostsComeAndGoTest {
 
     @Test
     @Tag("soak")
-    void aHostThatHasReplacedAnotherSinceTheBackupLivesThroughTheRestore(
+    void hostAddedAfterTheBackupSurvivesARestore(
             @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
             nodes = cluster.nodes();

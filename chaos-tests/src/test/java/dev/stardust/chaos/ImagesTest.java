@@ -28,7 +28,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Kernels and images that start, from the command line to the registry of one node; no VM is run. */
+/** Tests kernels and bootable images, from the CLI to the cluster state of one node. No VM runs. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ImagesTest {
     private static final int TIMEOUT_MS = 60_000;
@@ -78,7 +78,7 @@ class ImagesTest {
 
     @Test
     @Order(1)
-    void busyboxIsBuiltAndBringsTheFirstKernelWhichIsTheDefault() throws Exception {
+    void buildingBusyboxAlsoImportsTheDefaultKernel() throws Exception {
         assertEquals("[ ]\n", cli.run("kernel", "ls", "-o", "json").ok().out());
         Answer built = cli.run("image", "build", "busybox").ok();
         assertTrue(built.out().contains("busybox: starts with debian-cloud, agent\n"), built::toString);
@@ -104,7 +104,7 @@ class ImagesTest {
 
     @Test
     @Order(6)
-    void aToolThatIsMissingIsNamedWithItsPackage() throws Exception {
+    void missingToolIsNamedWithItsPackage() throws Exception {
         Path none = Files.createDirectories(folder.resolve("no-programs"));
         Files.createSymbolicLink(none.resolve("rm"), External.find("rm").orElseThrow());
         List<String> command = Cli.command(List.of(), "image", "build", "debian", "--kernel", "debian-cloud");
@@ -118,10 +118,10 @@ class ImagesTest {
                 .refused(REFUSED, "mmdebstrap is needed", "apt-get install mmdebstrap");
     }
 
-    /** Debian's own kernel in a disk like a cloud's, with as little beside it as there can be. */
+    /** Uses a minimal disk, laid out like a cloud image, that contains Debian's kernel. */
     @Test
     @Order(2)
-    void aCloudsDiskStartsWithItsOwnKernel() throws Exception {
+    void cloudImageBootsWithItsOwnKernel() throws Exception {
         Path tree = Files.createDirectories(folder.resolve("tree"));
         External.run(
                 TOOL_TIMEOUT_S,
@@ -165,7 +165,7 @@ class ImagesTest {
 
     @Test
     @Order(3)
-    void aDiskWithoutAKernelStartsOnlyWhenAsked() throws Exception {
+    void diskWithoutAKernelIsBootableOnlyOnRequest() throws Exception {
         Path tree = Files.createDirectories(folder.resolve("small/bin"));
         Files.writeString(tree.resolve("sh"), "#!");
         Path raw = disk("small.ext4", tree.getParent(), 0);
@@ -195,7 +195,7 @@ class ImagesTest {
 
     @Test
     @Order(4)
-    void anImageOfAContainerStartsWhatItsConfigurationSays() throws Exception {
+    void containerImageRunsItsConfiguredCommand() throws Exception {
         Path root = Files.createDirectories(folder.resolve("layer/bin"));
         Files.writeString(root.resolve("app"), "#!");
         Path tar = folder.resolve("layer.tar");
@@ -244,7 +244,7 @@ class ImagesTest {
         assertEquals(false, left.path(0).path("default").asBoolean(), "nobody is the default now");
     }
 
-    /** A disk with an ext4 of a folder from that byte on. */
+    /** Creates a disk with an ext4 file system of the given tree, starting at {@code startByte}. */
     private static Path disk(String name, Path tree, int startByte) throws IOException {
         Path raw = folder.resolve(name);
         try (RandomAccessFile file = new RandomAccessFile(raw.toFile(), "rw")) {

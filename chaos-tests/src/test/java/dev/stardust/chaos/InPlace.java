@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Changes what a guest has written to its serial log, byte for byte, while the worker goes on appending. */
+/** Edits a guest's serial log in place, keeping its length, while the worker continues to append to it. */
 final class InPlace implements AutoCloseable {
     private final Path file;
     private final List<Change> undo = new ArrayList<>();
@@ -38,7 +38,7 @@ final class InPlace implements AutoCloseable {
         return this;
     }
 
-    /** Puts everything back. */
+    /** Undoes all edits. */
     @Override
     public void close() throws IOException {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {

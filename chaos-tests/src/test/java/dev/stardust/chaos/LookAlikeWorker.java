@@ -11,7 +11,7 @@ import java.util.List;
 final class LookAlikeWorker {
     private LookAlikeWorker() {}
 
-    /** Sleeps with a thread of the name given first; the other arguments are there to be seen. */
+    /** Sleeps in a thread that is named by the first argument. The other arguments only appear in the command line. */
     public static void main(String[] args) throws InterruptedException {
         Thread vcpu = new Thread(LookAlikeWorker::sleep, args[0]);
         vcpu.start();
@@ -27,7 +27,7 @@ final class LookAlikeWorker {
         }
     }
 
-    /** Starts one and waits until its thread is there. */
+    /** Starts a fake worker and waits until its vCPU thread exists. */
     static Process start(String vm, Path data) throws IOException {
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

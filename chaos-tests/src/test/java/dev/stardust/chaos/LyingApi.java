@@ -11,7 +11,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.function.Consumer;
 
-/** Stands before a node's API and shows one VM otherwise than it is. */
+/** A proxy for a node's API that falsifies the status of one VM. */
 final class LyingApi implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private final ApiClient node;

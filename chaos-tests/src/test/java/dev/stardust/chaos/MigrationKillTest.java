@@ -22,7 +22,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Who is killed in the middle of a migration leaves one owner, one guest and right data; {@code soak kills} has every victim, ten times. */
+/**
+ * Kills a node or host during a migration. Afterwards the VM must have one owner, one running guest and intact data.
+ * {@code soak kills} kills every participant ten times.
+ */
 @Tag("alone")
 class MigrationKillTest {
     private static final long SEED = Long.getLong("chaos.seed", System.nanoTime() & 0xffff_ffffL);
@@ -57,7 +60,7 @@ class MigrationKillTest {
 
     @ParameterizedTest(name = "{0} {1}")
     @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
-    void oneOwnerOneGuestAndRightDataAfterwards(Victim victim, Extent extent) throws IOException, InterruptedException {
+    void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, Extent extent) throws IOException, InterruptedException {
         String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0);
         KillPlan plan = KillPlan.random(vm.toLowerCase(java.util.Locale.ROOT), victim, extent, calmMs, RANDOM);
         KillResult result = kills.run(plan);

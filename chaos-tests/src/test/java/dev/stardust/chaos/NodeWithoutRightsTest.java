@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node that has no capability at all, in a network namespace with a way out. */
+/** Runs a node without any Linux capability, in a network namespace with an uplink. */
 class NodeWithoutRightsTest {
     private static final int TIMEOUT_MS = 60_000;
     private static final int PORT_BASE = 7700;
@@ -33,7 +33,7 @@ class NodeWithoutRightsTest {
     }
 
     @Test
-    void itsGuestsHaveTheirNetworkWithoutABridge() throws IOException, InterruptedException {
+    void guestsHaveANetworkWithoutABridge() throws IOException, InterruptedException {
         try (Network network = Network.create("sdn", "10.215.0.");
                 LocalCluster nodes = new LocalCluster(folder)) {
             Namespace host = network.add("node-1");

@@ -7,47 +7,46 @@ import dev.stardust.ops.demo.ProcessTable;
 import java.nio.file.Files;
 import java.util.List;
 
-/** Somebody at a cluster of processes: types commands to one node, and waits for what comes of them. */
+/** Acts as the operator of a local cluster: runs commands against one node and waits for their effects. */
 public record Operator(LocalCluster nodes, Member at) {
-    /** How long anything may take. */
+    /** The timeout of every wait. */
     public static final int LIMIT_MS = 120_000;
 
-    /** The same at another node. */
+    /** Returns an operator that uses another node. */
     public Operator at(String name) {
         return new Operator(nodes, nodes.member(name));
     }
 
-    /** Types words that have no blanks in them. */
+    /** Runs a command whose arguments contain no spaces. */
     public Cli.Answer type(String line) throws Exception {
         return Cli.of(nodes, at).run(line.split(" ", -1));
     }
 
-    /** What a command prints that goes well. */
+    /** Runs a command that must succeed, and returns its output. */
     public String out(String line) throws Exception {
         return type(line).ok().out();
     }
 
-    /** Types a command with a file of that text as its last word. */
+    /** Writes the text to a file and runs a command with that file as its last argument. */
     public Cli.Answer with(String line, String file) throws Exception {
         return type(line + " " + Files.writeString(nodes.folder().resolve("file.yaml"), file));
     }
 
-    /** What a script prints in a guest. */
+    /** Runs a script in a guest and returns its output. */
     public String shell(String vm, String script) throws Exception {
         return Cli.of(nodes, at).run("exec", vm, "sh", "-c", script).ok().out();
     }
 
-    /** What the API says. */
     public JsonNode get(String path) {
         return nodes.client(at).get(path);
     }
 
-    /** A field of a VM. */
+    /** Returns a field of a VM's status. */
     public String of(String vm, String field) {
         return get("/vms/" + vm).path(field).asText();
     }
 
-    /** Waits until a field of what the API says has that in it. */
+    /** Waits until a field of an API response contains the given text. */
     public void await(String path, String field, String part) {
         LocalCluster.await(path + " says '" + part + "' in " + field, LIMIT_MS, () -> {
             JsonNode told = get(path);
@@ -58,7 +57,7 @@ public record Operator(LocalCluster nodes, Member at) {
         });
     }
 
-    /** Waits until another host would start a VM if its own died. */
+    /** Waits until the VM would fail over if its host died. */
     public void awaitGuarded(String vm) {
         await("/vms/" + vm + "/explanation", "death", "another host starts it");
     }

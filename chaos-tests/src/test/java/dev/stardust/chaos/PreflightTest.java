@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the launcher says of a machine before anything is begun, by its script alone. */
+/** Tests the launcher's host checks by running {@code scripts/preflight.sh} on its own. */
 class PreflightTest {
     private static final int REFUSED = 6;
     private static final int TIMEOUT_S = 60;
@@ -45,7 +45,7 @@ class PreflightTest {
     }
 
     @Test
-    void withoutKvmEverythingRunsAndSaysInOneLineOnWhat() throws IOException, InterruptedException {
+    void missingKvmIsReportedInOneLineAndIsNotFatal() throws IOException, InterruptedException {
         for (String purpose : new String[] {"node", "demo", "test", "soak", "bench"}) {
             String command = purpose.equals("node") ? "preflight_node" : "preflight " + purpose;
             Answer answer = without("/dev/absent", "preflight_tools() { :; }; " + command);
@@ -58,7 +58,7 @@ class PreflightTest {
     }
 
     @Test
-    void whoOrdersKvmIsRefusedWithoutAndWhoOrdersQemuHearsNothingOfIt() throws IOException, InterruptedException {
+    void missingKvmIsFatalForHypervisorKvmAndIgnoredForQemu() throws IOException, InterruptedException {
         Answer refused = without("/dev/absent", "STARDUST_HYPERVISOR=kvm; preflight_tools() { :; }; preflight test");
         assertEquals(REFUSED, refused.code());
         assertTrue(refused.said().contains("/dev/absent is missing"), refused::said);
@@ -71,14 +71,14 @@ class PreflightTest {
     }
 
     @Test
-    void whatNobodySaidOfTheHypervisorGoesNotOverANodesOwnFile() throws IOException, InterruptedException {
+    void defaultHypervisorDoesNotOverrideTheNodesSettings() throws IOException, InterruptedException {
         assertEquals(
                 new Answer(0, "auto\nwent on\n"),
                 without("/dev/absent", "echo $STARDUST_HYPERVISOR; env | grep STARDUST_HYPERVISOR || true"));
     }
 
     @Test
-    void whatABuildCannotDoWithIsNamedBeforeItBegins() throws IOException, InterruptedException {
+    void unsupportedArchitectureOrToolsAreReportedBeforeTheBuild() throws IOException, InterruptedException {
         Answer machine = without("/dev/absent", "uname() { echo aarch64; }; preflight_build");
         assertEquals(REFUSED, machine.code());
         assertTrue(machine.said().contains("this machine is aarch64"), machine::said);
@@ -100,7 +100,7 @@ class PreflightTest {
     }
 
     @Test
-    void anUnknownHypervisorIsRefusedBeforeAnythingIsBegun() throws IOException, InterruptedException {
+    void unknownHypervisorIsRefusedAtOnce() throws IOException, InterruptedException {
         String launcher = Installation.home().resolve("stardust").toString();
         for (String command : new String[] {"demo", "test", "soak", "bench"}) {
             Answer answer = without("/dev/absent", launcher + " " + command + " --hypervisor xen");
@@ -110,7 +110,7 @@ class PreflightTest {
     }
 
     @Test
-    void whatLinuxVmsTakeIsAmongTheMissingPackages() throws IOException, InterruptedException {
+    void missingPackagesIncludeThoseForLinuxVms() throws IOException, InterruptedException {
         Path empty = Files.createDirectory(folder.resolve("bin"));
         String hidden = "command() { return 1; }; id() { echo 1000; }; PATH=" + empty + " missing_packages %s >>"
                 + folder.resolve("packages") + "; PATH=$PATH:/usr/bin";
@@ -129,7 +129,7 @@ class PreflightTest {
     }
 
     @Test
-    void aNodeStartsAlsoWhereProgramsAreMissingAndSaysWhich() throws IOException, InterruptedException {
+    void nodeStartsWithMissingProgramsAndNamesThem() throws IOException, InterruptedException {
         String noRights = "missing_packages() { echo qemu-system-x86; }; id() { echo 1000; }; ";
         Answer node = without("/dev/absent", noRights + "preflight_tools node");
         assertEquals(0, node.code());
@@ -141,7 +141,7 @@ class PreflightTest {
     }
 
     @Test
-    void filesOfAnyNameAreFoundWhateverTheLocaleIs() throws IOException, InterruptedException {
+    void nonAsciiFileNamesWorkInAnyLocale() throws IOException, InterruptedException {
         Path disk = Files.write(folder.resolve("gr\u00fc\u00dfe \u4f60\u597d.raw"), new byte[4096]);
         Path said = folder.resolve("said");
         ProcessBuilder command = new ProcessBuilder(
@@ -162,13 +162,13 @@ class PreflightTest {
     }
 
     @Test
-    void librariesAreUnpackedWhereTheyMayBeLoadedFrom() throws IOException, InterruptedException {
+    void librariesAreNotUnpackedOnNoexecMounts() throws IOException, InterruptedException {
         Path mounts = Files.writeString(
                 folder.resolve("mounts"),
                 "/dev/vda / ext4 rw 0 0\ntmpfs /tmp tmpfs rw,noexec 0 0\ntmpfs /tmp/ok tmpfs rw 0 0\n");
         String choose = "source \"$1/scripts/build.sh\"; HOME=" + folder.resolve("home")
                 + "; unset XDG_CACHE_HOME; %s temp_folder " + mounts + "; echo $temp";
-        // The test's own folder may lie below /tmp, which this table forbids.
+        // The test's directory may be under /tmp, which this mount table marks noexec.
         String home = folder.startsWith("/tmp")
                 ? "/var/tmp"
                 : folder.resolve("home/.cache/stardust").toString();

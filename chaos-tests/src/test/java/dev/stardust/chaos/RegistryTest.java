@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Debian's docker-registry, filled by skopeo, and one node; no VM is run. */
+/** Pulls from and pushes to Debian's docker-registry, which skopeo fills, with one node. No VM runs. */
 class RegistryTest {
     private static final int TIMEOUT_MS = 60_000;
     private static final int TOOL_TIMEOUT_S = 60;
@@ -173,7 +173,7 @@ class RegistryTest {
     }
 
     @Test
-    void imagesArePulledRunAndPushedByTheLoginThatPodmanStored() throws Exception {
+    void pullRunAndPushUseTheLoginThatPodmanStored() throws Exception {
         String name = host + "/team/app:1.2";
         cli("image", "pull", name).refused(REFUSED, "refuses team/app", "podman login " + host);
         String auth = Base64.getEncoder().encodeToString("ann:pass".getBytes(StandardCharsets.UTF_8));
@@ -188,7 +188,7 @@ class RegistryTest {
         cli("image", "pull", "team/app:9").refused(NOT_FOUND, "has no 9 of team/app, but 1.2");
         cli("image", "pull", "team/odd:1").refused(REFUSED, "stardust: " + host + "/team/odd:1", "no name");
 
-        // What there is no kernel for is found all the same, and pulled when it is gone.
+        // Even without a kernel, run finds the local image, and pulls it once it has been removed.
         Answer here = cli("run", name);
         assertTrue(
                 here.code() == 125
@@ -224,7 +224,7 @@ class RegistryTest {
                 TOOL_TIMEOUT_S,
                 List.of("tar", "--numeric-owner", "-tvzf", copy.resolve(layer).toString()));
         assertTrue(files.matches("(?s).* 1000/7 +21 \\S+ \\S+ ./bin/hello\n.*"), files);
-        // The same files are the same bytes, however often they were a disk in between.
+        // The same files give the same layer, however often they were converted to a disk and back.
         cli("image", "pull", "copy:2", "--name", "third").ok();
         Answer third = cli("image", "push", "third", "copy:3").ok();
         assertTrue(third.out().contains("copy:3, 0 B sent"), third::toString);

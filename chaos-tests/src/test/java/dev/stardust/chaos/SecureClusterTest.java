@@ -36,14 +36,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster is encrypted while its VM runs, loses two of its three voters, and comes back. */
+/** Switches a cluster to TLS while a VM runs, then kills two of its three voters and recovers it. */
 @Timeout(600)
 class SecureClusterTest {
     private static final String GUEST = "fill_mib=4 ws_mib=2 rate_mibs=1 disk_kibs=64 disk_ws_mib=1 hb_ms=250";
     private static final int TLS_ALERT = 0x15;
 
     @Test
-    void aClusterIsSecuredRecoveredAndRestoredWhileItsVmRunsOn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void vmKeepsRunningThroughTlsSwitchRecoveryAndRestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 2, 19)) {
             LocalCluster nodes = cluster.nodes();
@@ -118,7 +118,7 @@ class SecureClusterTest {
 
     @Test
     @Tag("soak")
-    void aSwitchThatWasBrokenOffAndMissedAHostIsFinishedWithoutAFailover(
+    void interruptedTlsSwitchThatMissedAHostFinishesWithoutFailover(
             @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
             LocalCluster nodes = cluster.nodes();
@@ -153,7 +153,7 @@ class SecureClusterTest {
             last.out("migrate web --to node-3");
             last.out("migrate web --to node-2");
 
-            // From here on each restart takes the majority with it.
+            // From here on, each restart loses the quorum.
             Operator.signal("TERM", LocalCluster.nodeProcesses(second));
             LocalCluster.await("node-2 has ended", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
                     .isEmpty());
@@ -189,7 +189,7 @@ class SecureClusterTest {
                 .toList();
     }
 
-    /** Who knows the authority, and has no certificate of it and no token, gets nothing. */
+    /** A client that trusts the CA but has neither a certificate nor the token gets nothing. */
     private static void assertStrangersAreRefused(Member node, SSLContext stranger) throws IOException {
         HttpsURLConnection api = (HttpsURLConnection) URI.create("https://127.0.0.1:" + node.portBase() + "/v1/vms")
                 .toURL()

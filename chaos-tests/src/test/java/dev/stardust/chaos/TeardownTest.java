@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class TeardownTest {
     @Test
-    void undoesLastFirstOnceAndPastFailures() {
+    void runsCleanupsOnceInReverseOrderDespiteFailures() {
         List<String> done = new ArrayList<>();
         Teardown teardown = new Teardown();
         teardown.add(() -> done.add("first"));

@@ -8,7 +8,7 @@ class ToolsTest {
     private static final int USAGE = 2;
 
     @Test
-    void namingNothingIsAUsageError() {
+    void missingSubcommandIsAUsageError() {
         assertEquals(USAGE, Tools.run());
         assertEquals(USAGE, Tools.run("bench"));
         assertEquals(USAGE, Tools.run("soak"));

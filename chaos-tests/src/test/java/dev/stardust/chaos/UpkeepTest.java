@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three hosts that look after their VMs, as an operator meets them. */
+/** Tests restarts, migrations, failover, rollouts and garbage collection on three hosts, through the CLI. */
 @Timeout(300)
 class UpkeepTest {
     private static final String IDLE = "rate_mibs=0 hb_ms=200 disk_read=0";
@@ -71,7 +71,7 @@ class UpkeepTest {
     }
 
     @Test
-    void vmsStartAgainAsTheirPoliciesSayAndNotOnceTheyAreStopped() throws Exception {
+    void vmsRestartByPolicyUnlessStopped() throws Exception {
         operator.with(
                         "deploy",
                         file(
@@ -99,7 +99,7 @@ class UpkeepTest {
     }
 
     @Test
-    void onlyPagesThatTheTargetLacksAreSentAndABusyGuestIsSlowed() throws Exception {
+    void migrationSendsOnlyMissingPagesAndThrottlesABusyGuest() throws Exception {
         operator.out("cluster set cpu-baseline x86-64-v2");
         // Not every KVM has that level.
         String filled = ", hypervisor: qemu, placement: {prefer: {rack: node-1}},"
@@ -151,7 +151,7 @@ class UpkeepTest {
     }
 
     @Test
-    void aBusyGuestComesBackToWhatItLeftAndMovesOnFromThatWhole() throws Exception {
+    void migratingBackReusesCachedPagesAndKeepsMemoryIntact() throws Exception {
         operator.with(
                         "deploy",
                         file(
@@ -201,7 +201,7 @@ class UpkeepTest {
     }
 
     @Test
-    void aRoundThatLastsTellsHowFarItIs() throws Exception {
+    void longMigrationRoundReportsProgress() throws Exception {
         operator.with(
                         "deploy",
                         file(
@@ -252,7 +252,7 @@ class UpkeepTest {
     }
 
     @Test
-    void aVmThatADrainStoppedRestartsWhenItsHostIsReadyOrAnotherHostCanTakeIt() throws Exception {
+    void vmStoppedByADrainRestartsOnItsOwnOrAnotherHost() throws Exception {
         operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
         cluster.api().post("/nodes/node-3/labels", Map.of("labels", Map.of("ssd", "yes")));
         String picky = "name: picky, image: small, restart: always, placement: {require: {ssd: 'yes'}}";
@@ -326,7 +326,7 @@ class UpkeepTest {
     }
 
     @Test
-    void theMigrationOfAGuestThatEndsOnTheWayIsCalledOff() throws Exception {
+    void migrationIsCancelledWhenTheGuestExits() throws Exception {
         operator.with(
                         "deploy",
                         file(
@@ -353,7 +353,7 @@ class UpkeepTest {
         return Long.parseLong(String.join("", lines).replaceFirst(".*\"bytes\" ?: ?([0-9]+).*", "$1"));
     }
 
-    /** Its guest goes on there, and finds its memory as it left it. */
+    /** Checks that the guest keeps running on that host and finds its memory intact. */
     private static void works(String vm, String host) {
         Path log = cluster.nodes().member(host).serialLog(vm);
         long before = GuestLog.read(log).last().map(GuestLog.Heartbeat::n).orElse(0L);
@@ -365,7 +365,7 @@ class UpkeepTest {
     }
 
     @Test
-    void aFrozenHostsVmIsKilledBeforeAnotherStartsItAndItsOthersLiveOn() throws Exception {
+    void frozenHostsVmIsFencedBeforeFailoverAndOtherVmsSurvive() throws Exception {
         String there = ", image: small, placement: {prefer: {rack: node-3}}, args: ";
         operator.with(
                         "deploy",
@@ -442,7 +442,7 @@ class UpkeepTest {
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
         assertEquals("deployment shop no longer includes it", operator.of("app-2", "reason"));
-        operator.out("start app-3"); // One that runs in surplus is not counted as wanted.
+        operator.out("start app-3"); // A running VM that the deployment no longer includes is not counted as wanted.
         String listed = operator.out("deployment ls");
         assertTrue(listed.matches("(?s).*\nshop +1 of 1 +96 MiB +3 +2 +1 of 1\\s.*"), listed);
         operator.out("deployment rollback shop");
@@ -469,7 +469,7 @@ class UpkeepTest {
 
     @Test
     @Tag("soak")
-    void vmsLeaveAFullHostWhenAskedAndByThemselves() throws Exception {
+    void fullHostIsRebalancedOnRequestAndAutomatically() throws Exception {
         operator.out("cluster set rebalance off");
         for (String host : List.of("node-2", "node-3")) {
             cluster.api().post("/nodes/" + host + "/drain", Map.of());
@@ -503,9 +503,9 @@ class UpkeepTest {
     }
 
     @Test
-    void pruneFreesWhatWasRemovedAndNothingThatAVmOrSnapshotLiesOn() throws Exception {
-        // Hosts give out copies some seconds after they have joined, and a collection keeps what is offered while it
-        // runs.
+    void pruneFreesRemovedDataAndKeepsWhatVmsAndSnapshotsUse() throws Exception {
+        // Hosts replicate chunks some seconds after they join, and garbage collection keeps chunks that are offered
+        // while it runs.
         LocalCluster.await(
                 "copies are in place",
                 Operator.LIMIT_MS,

@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Images of files that the node cannot read: it has none of root's rights, and they are another user's. */
+/**
+ * Imports files that the node cannot read, so that the CLI must upload them. The node has no root privileges, and the
+ * files belong to another user.
+ */
 class UploadedImagesTest {
     private static final int TIMEOUT_MS = 60_000;
     private static final int SOMEBODY = 12_345;
@@ -89,7 +92,7 @@ class UploadedImagesTest {
         try (Stream<Path> all = Files.walk(node.data().resolve("uploads"))) {
             return all.filter(Files::isRegularFile).toList();
         } catch (IOException | java.io.UncheckedIOException e) {
-            return List.of(); // It is not there yet, or a file has just gone.
+            return List.of(); // The directory does not exist yet, or a file has just been deleted.
         }
     }
 
@@ -98,7 +101,7 @@ class UploadedImagesTest {
     }
 
     @Test
-    void anUploadThatWasCutGoesOnWhenTheCommandIsTypedAgain() throws Exception {
+    void interruptedUploadResumesWhenTheCommandIsRepeated() throws Exception {
         Path disk = disk("disk.raw", 128);
         ProcessBuilder typed =
                 new ProcessBuilder(Cli.command(List.of(), "image", "import", disk.toString(), "--name", "cut"));
@@ -121,7 +124,7 @@ class UploadedImagesTest {
     }
 
     @Test
-    void whatComesFromStdinAndFoldersAreSentToo() throws Exception {
+    void standardInputAndDirectoriesAreUploaded() throws Exception {
         Path raw = disk("small.raw", 4);
         Path packed = folder.resolve("small.qcow2");
         External.run(60, List.of("qemu-img", "convert", "-O", "qcow2", raw.toString(), packed.toString()));
@@ -138,11 +141,11 @@ class UploadedImagesTest {
 
         Path page = somebodys(Files.writeString(folder.resolve("debian.qcow2"), "<!DOCTYPE html><p>Not found"));
         cli.run("image", "import", page.toString()).refused(REFUSED, page + " is no disk: it seems to be a web page");
-        cli.run("image", "import", raw.toString(), "--name", "piped").refused(CONFLICT, "an image piped already");
+        cli.run("image", "import", raw.toString(), "--name", "piped").refused(CONFLICT, "an image named piped already exists");
     }
 
     @Test
-    void imagesHaveNamesAHistoryAndAnEnd() throws Exception {
+    void imagesCanBeNamedTracedAndRemoved() throws Exception {
         Path raw = folder.resolve("named.raw");
         Files.write(raw, new byte[MIB]);
         cli.run("image", "import", raw.toString()).ok();

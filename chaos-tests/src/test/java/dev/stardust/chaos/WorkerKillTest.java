@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Workers and nodes of one host die apart from each other. */
+/** Kills the workers and the node process of one host independently of each other. */
 class WorkerKillTest {
     private static final String GUEST = "fill_mib=8 ws_mib=4 rate_mibs=8 disk_kibs=128 disk_ws_mib=1 hb_ms=250";
     private static final int TIMEOUT_MS = 30_000;
@@ -49,7 +49,7 @@ class WorkerKillTest {
     }
 
     @Test
-    void aKilledWorkerTakesItsVmsOnlyAndEachIsShownWithTheReason() throws IOException {
+    void killedWorkerFailsOnlyItsOwnVmsAndShowsTheReason() throws IOException {
         deploy(
                 """
                 name: apart
@@ -89,7 +89,7 @@ class WorkerKillTest {
             assertEquals("running", state("strict"));
             assertEquals(List.of(), strict.wrong());
         }
-        // What failed can be started again on what it had written.
+        // A failed VM can be started again with the data that it had written.
         cluster.api().post("/vms/shared-1/start", java.util.Map.of());
         assertEquals("running", state("shared-1"));
         SocketChannel.open(UnixDomainSocketAddress.of(host.serialLog("shared-1").resolveSibling("console.sock")))
@@ -100,7 +100,7 @@ class WorkerKillTest {
     }
 
     @Test
-    void aNodeStartedAgainTakesItsRunningVmsUp() throws IOException, InterruptedException {
+    void restartedNodeAdoptsItsRunningVms() throws IOException, InterruptedException {
         cluster.run("lasting", host, 64, GUEST);
         List<RunningVcpu> before = RunningVcpu.of(cluster.nodes(), "lasting");
         assertEquals(1, before.size());
@@ -117,7 +117,7 @@ class WorkerKillTest {
             long later = watch.lastHeartbeat();
             LocalCluster.await("the guest goes on", TIMEOUT_MS, () -> watch.lastHeartbeat() > later + 2);
             assertEquals(before, RunningVcpu.of(cluster.nodes(), "lasting"), "the same thread of the same worker");
-            // The node has it in hand again: it can end it, and the worker obeys.
+            // The node controls the VM again: the worker obeys its stop request.
             cluster.api().post("/vms/lasting/stop", java.util.Map.of());
             assertEquals("stopped", state("lasting"));
             assertTrue(RunningVcpu.of(cluster.nodes(), "lasting").isEmpty());

@@ -45,7 +45,7 @@ class FiguresTest {
     }
 
     @Test
-    void theReportNamesWhatWasWrong() {
+    void reportNamesTheFailedChecks() {
         MigrateBench.Result good = new MigrateBench.Result();
         good.samples.add(sample(""));
         MigrateBench.Result bad = new MigrateBench.Result();

@@ -29,26 +29,26 @@ class GuestVerdictTest {
     }
 
     @Test
-    void anErrorOfTheGuestsOwnCheckIsWrong() {
+    void errorCountedByTheGuestFailsTheRun() {
         GuestVerdict v = judge(beat(2, 1, 0, 2) + beat(3, 1, 0, 3) + beat(4, 1, 1, 4));
         assertEquals("the guest counts 1 errors", v.wrong());
     }
 
     @Test
-    void aComplaintIsWrong() {
+    void guestPanicFailsTheRun() {
         GuestVerdict v = judge(beat(2, 1, 0, 2) + "panic: no memory\n" + beat(3, 1, 0, 3) + beat(4, 1, 0, 4));
         assertEquals("panic: no memory", v.wrong());
     }
 
     @Test
-    void aMissingHeartbeatIsWrong() {
+    void missingHeartbeatFailsTheRun() {
         assertEquals(
                 "heartbeat 4 follows 2",
                 judge(beat(2, 1, 0, 2) + beat(4, 1, 0, 4)).wrong());
     }
 
     @Test
-    void aHeartbeatThatComesTwiceIsWrong() {
+    void duplicateHeartbeatFailsTheRun() {
         assertEquals(
                 "heartbeat 3 follows 3",
                 judge(beat(2, 1, 0, 2) + beat(3, 1, 0, 2) + beat(3, 1, 0, 3) + beat(4, 1, 0, 4))
@@ -56,7 +56,7 @@ class GuestVerdictTest {
     }
 
     @Test
-    void aGuestThatFallsSilentIsWrong() {
+    void silentGuestFailsTheRun() {
         assertEquals(
                 "heartbeats end at 3, not at 4",
                 judge(beat(2, 1, 0, 2) + beat(3, 1, 0, 3)).wrong());
@@ -64,7 +64,7 @@ class GuestVerdictTest {
     }
 
     @Test
-    void aDiskThatIsNotReadBackIsWrong() {
+    void diskThatIsNotReadBackFailsTheRun() {
         GuestVerdict v = judge(beat(2, 1, 0, 2) + beat(3, 1, 0, 2) + beat(4, 1, 0, 2));
         assertEquals("no disk block was read back since", v.wrong());
     }

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 
 class SerialHistoryTest {
     @Test
-    void partsOfSeveralHostsAreOneOutputEvenWhenALineIsCut() {
+    void logsOfSeveralHostsAreJoinedEvenWithinALine() {
         SerialHistory history = new SerialHistory();
         history.leave("ready\nhb n=1\nhb n");
         assertEquals("ready\nhb n=1\nhb n=2\n", history.with("=2\n"));
@@ -15,7 +15,7 @@ class SerialHistoryTest {
     }
 
     @Test
-    void aFileThatCameAlongIsTheWholeOutput() {
+    void logThatMigratedWithTheVmIsTheWholeOutput() {
         SerialHistory history = new SerialHistory();
         history.leave("ready\nhb n=1\n");
         assertEquals("ready\nhb n=1\nhb n=2\n", history.with("ready\nhb n=1\nhb n=2\n"));

@@ -14,7 +14,7 @@ class WireMeterTest {
     }
 
     @Test
-    void idleTrafficIsTakenOffForTheTimeTheWorkTook() {
+    void idleTrafficIsSubtractedForTheDurationOfTheWork() {
         WireMeter meter = new WireMeter(() -> bytes, () -> ns);
         pass(1_000, 10);
         meter.begin();
@@ -32,7 +32,7 @@ class WireMeterTest {
     }
 
     @Test
-    void withoutIdleTimeNothingIsTakenOff() {
+    void nothingIsSubtractedWithoutAnIdlePeriod() {
         WireMeter meter = new WireMeter(() -> bytes, () -> ns);
         meter.begin();
         pass(1_000, 10);

@@ -33,7 +33,7 @@ class ConsoleProcessTest {
     }
 
     @Test
-    void itsTimeEnds() throws IOException {
+    void processIsKilledAtItsTimeLimit() throws IOException {
         assertEquals(
                 "it was killed after 0 s",
                 run("echo case one begin; exec sleep 600", Duration.ofMillis(300), took -> false));
@@ -41,13 +41,13 @@ class ConsoleProcessTest {
     }
 
     @Test
-    void aHungKernelIsNotWaitedForWhenToldSo() throws IOException {
+    void hungKernelIsKilledEarlyOnRequest() throws IOException {
         String end = run("echo BUG: soft lockup - CPU#0; exec sleep 600", LONG, took -> console.kernelFailed());
         assertTrue(end.startsWith("it hung and was killed after "), end);
     }
 
     @Test
-    void aHungOneIsAskedWhyBeforeItIsKilled() throws IOException {
+    void hungProcessIsDiagnosedBeforeItIsKilled() throws IOException {
         run(
                 "echo BUG: soft lockup - CPU#0; read question; echo asked $question; exec sleep 600",
                 LONG,
@@ -66,7 +66,7 @@ class ConsoleProcessTest {
     }
 
     @Test
-    void oneThatSleepsIsWoken() throws IOException {
+    void sleepingProcessIsWoken() throws IOException {
         String end = run("read word; echo case one ok 1 ms, $word", LONG, new ProcessCare() {
             @Override
             public boolean isHopeless(Duration took) {
@@ -83,7 +83,7 @@ class ConsoleProcessTest {
     }
 
     @Test
-    void itDiesWithTheJvmThatStartedIt() throws IOException, InterruptedException {
+    void processDiesWithItsParentJvm() throws IOException, InterruptedException {
         Path pidFile = folder.resolve("pid");
         Process jvm = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

@@ -32,7 +32,7 @@ class LabCacheTest {
     }
 
     @Test
-    void anEntryIsMadeOnce() throws IOException {
+    void entryIsCreatedOnce() throws IOException {
         Path entry = cache().get("a", LabCacheTest::makeFolder);
         assertEquals(entry, cache().get("a", path -> {
             throw new IOException("made again");
@@ -51,7 +51,7 @@ class LabCacheTest {
     }
 
     @Test
-    void whoIsSecondTakesTheFirstOnesEntry() throws IOException {
+    void concurrentCreatorUsesTheFirstEntry() throws IOException {
         Path entry = cache().get("a", path -> {
             makeFolder(path);
             Path other = cache().get("a", LabCacheTest::makeFolder);
@@ -62,7 +62,7 @@ class LabCacheTest {
     }
 
     @Test
-    void theDigestIsOfTextsNamesAndContents() throws IOException {
+    void digestCoversTextsFileNamesAndContents() throws IOException {
         Path a = Files.writeString(folder.resolve("x"), "1");
         Path b = Files.writeString(Files.createDirectory(folder.resolve("d")).resolve("x"), "2");
         String digest = LabCache.digest(List.of("t"), List.of(a));

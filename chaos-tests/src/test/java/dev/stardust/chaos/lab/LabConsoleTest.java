@@ -29,7 +29,7 @@ class LabConsoleTest {
     }
 
     @Test
-    void aCaseWithoutAnEndFailedAndShowsWhatCameAfterItsBegin() {
+    void unfinishedCaseFailsAndShowsItsOutput() {
         lines("boot", "case one begin", "| a", "panic");
         assertFalse(console.isComplete());
         List<Verdict> verdicts = console.verdicts("killed");
@@ -40,13 +40,13 @@ class LabConsoleTest {
     }
 
     @Test
-    void theFirstVerdictStands() {
+    void firstVerdictWins() {
         lines("case one begin", "case one FAILED 1 ms: bad", "case one ok 2 ms");
         assertFalse(console.verdicts("").get(0).ok());
     }
 
     @Test
-    void whatSaysThatTheLabLivesIsHeardAndNotShown() {
+    void keepAliveLinesAreCountedButNotShown() {
         lines("case one begin", LabConsole.ALIVE + "\r", "| why", "case one FAILED 5 ms: because");
         assertEquals(4, console.heard());
         assertEquals(
@@ -71,7 +71,7 @@ class LabConsoleTest {
     }
 
     @Test
-    void aLabThatSleepsIsWokenNowAndThen() {
+    void sleepingLabIsWokenPeriodically() {
         LabWatch watch = new LabWatch(console, false);
         lines("lab: up after 4 s");
         assertFalse(watch.isHopeless(Duration.ofSeconds(5)));
@@ -88,28 +88,28 @@ class LabConsoleTest {
     }
 
     @Test
-    void aLabWithSeveralCpusHangsWhenItsKernelSaysSo() {
+    void softLockupMarksAMultiCpuLabAsHung() {
         LabWatch watch = new LabWatch(console, true);
         lines("soft lockup");
         assertTrue(watch.isHopeless(Duration.ofSeconds(1)));
     }
 
     @Test
-    void aLabThatHasDoneItsWorkDoesNotHang() {
+    void finishedLabIsNotConsideredHung() {
         LabWatch watch = new LabWatch(console, true);
         lines("soft lockup", "case one ok 1 ms", "case two ok 1 ms");
         assertFalse(watch.isHopeless(Duration.ofSeconds(200)));
     }
 
     @Test
-    void theLabsOwnHangIsSeen() {
+    void softLockupOfTheLabIsDetected() {
         assertFalse(console.kernelFailed());
         lines("[   61.5] watchdog: BUG: soft lockup - CPU#1 stuck for 22s! [vcpu1-two:312]\r");
         assertTrue(console.kernelFailed());
     }
 
     @Test
-    void aPanicOfTheLabIsSeenAndOneOfAGuestIsNotTakenForIt() {
+    void labPanicIsDetectedButGuestPanicIsNot() {
         lines("| one: [    3.1] Kernel panic - not syncing: sysrq triggered crash");
         assertFalse(console.kernelFailed());
         lines("[  124.4] Kernel panic - not syncing: corrupted stack end detected inside scheduler");
@@ -117,7 +117,7 @@ class LabConsoleTest {
     }
 
     @Test
-    void onlyAGuestThatKvmCouldNotGoOnWithIsAstray() {
+    void onlyKvmExitErrorsCountAsEmulationFaults() {
         assertTrue(new Verdict("a", false, "reason=KVM_EXIT_SHUTDOWN (triple fault)", List.of()).isAstray());
         assertTrue(new Verdict("a", false, "reason=KVM_EXIT_INTERNAL_ERROR (suberror 1)", List.of()).isAstray());
         assertFalse(new Verdict("a", true, "ended by KVM_EXIT_SHUTDOWN as it should", List.of()).isAstray());

@@ -20,7 +20,10 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
-/** Unmodified Linux under our VMM: a test for each case, which run together in a few labs or on this host. */
+/**
+ * Boots unmodified Linux on Stardust's VMM. Each case is one test; the cases run together in a few emulated lab
+ * machines, or on this host.
+ */
 @Tag("linux")
 class LinuxTest {
     private static final Path FOLDER = Path.of("target", "lab").toAbsolutePath();
@@ -32,13 +35,13 @@ class LinuxTest {
 
     private static final ExecutorService LABS = Executors.newFixedThreadPool(LABS_AT_A_TIME);
 
-    /** Names of the only cases to be run, for who works on them; all if there is none. */
+    /** The names of the cases to run, for development; empty to run all. */
     private static final List<String> ONLY = Stream.of(
                     System.getenv().getOrDefault("STARDUST_LINUX_CASES", "").split(","))
             .filter(name -> !name.isBlank())
             .toList();
 
-    /** Two labs of about the same length: the devices, the agent and a restore. */
+    /** The cases outside the soak. They fill two labs of about the same duration. */
     private static final Set<String> USUAL = Set.of("host-kvm", "test-guest", "devices", "agent");
 
     private static LinuxRun run;
@@ -71,13 +74,13 @@ class LinuxTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> usual() throws Exception {
+    Stream<DynamicTest> mainCases() throws Exception {
         return inLabs(each -> USUAL.contains(each.name()));
     }
 
     @TestFactory
     @Tag("soak")
-    Stream<DynamicTest> others() throws Exception {
+    Stream<DynamicTest> soakCases() throws Exception {
         return inLabs(each -> !USUAL.contains(each.name()));
     }
 
@@ -90,7 +93,7 @@ class LinuxTest {
                 lab("simple", chosen(LinuxCases.simple(), wanted)))) {
             verdicts.addAll(lab.get());
         }
-        // When all others are over: such a lab takes both processors, and shares them badly.
+        // Runs last: a lab with several CPUs needs both processors, and fails when it shares them.
         List<LinuxCase> several = chosen(LinuxCases.withSeveralCpus(), wanted);
         if (!several.isEmpty()) {
             verdicts.addAll(run.runWithSeveralCpus("several-cpus", several));

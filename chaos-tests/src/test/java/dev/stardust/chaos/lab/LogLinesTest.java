@@ -20,7 +20,7 @@ class LogLinesTest {
     }
 
     @Test
-    void aLogThatIsNotThereHasNoLines() {
+    void missingLogHasNoLines() {
         assertEquals(List.of(), lines(0).lines());
     }
 

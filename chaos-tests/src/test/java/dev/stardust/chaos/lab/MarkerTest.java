@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class MarkerTest {
     @Test
-    void readsItsThreeKinds() {
+    void parsesAllThreeKinds() {
         assertEquals(Optional.of(new Marker("direct", Kind.BEGIN, "")), Marker.parse("case direct begin"));
         assertEquals(Optional.of(new Marker("pvh-2", Kind.OK, "812 ms")), Marker.parse("case pvh-2 ok 812 ms\r"));
         assertEquals(
@@ -25,7 +25,7 @@ class MarkerTest {
     }
 
     @Test
-    void whatGuestsAndKernelsPrintIsNone() {
+    void guestAndKernelOutputIsNotAMarker() {
         for (String line : new String[] {
             "| case direct ok",
             "[    1.2] case direct ok",
@@ -40,7 +40,7 @@ class MarkerTest {
     }
 
     @Property(seed = "1")
-    void whatIsPrintedIsRead(
+    void printedMarkerParsesBack(
             @ForAll @CharRange(from = 'a', to = 'z') @StringLength(min = 1, max = 9) String name,
             @ForAll Kind kind,
             @ForAll String detail) {
@@ -49,7 +49,7 @@ class MarkerTest {
     }
 
     @Property(seed = "1")
-    void anyLineIsTaken(@ForAll String line) {
+    void anyLineParsesWithoutAnException(@ForAll String line) {
         Marker.parse(line).ifPresent(m -> assertEquals(Optional.of(m), Marker.parse(m.line())));
     }
 }

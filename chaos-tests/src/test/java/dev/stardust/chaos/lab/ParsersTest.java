@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What other programs say, and the words that users say. */
+/** Tests the parsers for the output of other programs and for user options. */
 class ParsersTest {
     @Test
     void librariesAndTheLoaderAreFound() {
@@ -52,7 +52,7 @@ class ParsersTest {
     }
 
     @Test
-    void aCpuThatVirtualizesSaysSo() {
+    void virtualizationSupportIsReadFromCpuFlags() {
         assertTrue(HostKvm.cpuVirtualizes("processor\t: 0\nflags\t\t: fpu vmx sse\n"));
         assertTrue(HostKvm.cpuVirtualizes("flags\t\t: fpu svm\n"));
         assertFalse(HostKvm.cpuVirtualizes("flags\t\t: fpu sse\nvmx flags\t: vnmi\n"));
@@ -60,7 +60,7 @@ class ParsersTest {
     }
 
     @Test
-    void modesAreTheThreeWords() {
+    void parsesTheThreeModes() {
         assertEquals(LinuxMode.LAB, LinuxMode.of("lab"));
         assertEquals(LinuxMode.HOST, LinuxMode.of("host"));
         assertEquals(LinuxMode.AUTO, LinuxMode.of("auto"));

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two nodes, of which one has its data on a disk that gets full. */
+/** Fills the disk that holds the data directory of one of two nodes. */
 @Tag("linux-portable")
 @Timeout(180)
 @Tag("soak")
@@ -33,7 +33,7 @@ class DiskFullTest {
     private static final int LIMIT_MS = 60_000;
     private static final String WAITING = "waiting for disk space";
 
-    /** Less than what guests leave to their host, and enough for what the host writes down. */
+    /** Less than the reserve that guests must leave free, but enough for the host's own records. */
     private static final long LEFT_BYTES = 4 << 20;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
@@ -75,7 +75,7 @@ class DiskFullTest {
     private static void fill() throws IOException {
         byte[] piece = new byte[1 << 20];
         try (RandomAccessFile file = new RandomAccessFile(ballast.toFile(), "rw")) {
-            // Looked at each time: guests write meanwhile.
+            // Checked in every round, because guests write meanwhile.
             while (disk.toFile().getUsableSpace() > LEFT_BYTES) {
                 file.write(piece);
             }
@@ -120,7 +120,7 @@ class DiskFullTest {
     }
 
     @Test
-    void aGuestWaitsForSpaceAndHasAllThatItFlushedAlsoAfterACrash() throws Exception {
+    void guestWaitsForSpaceAndKeepsFlushedDataAfterACrash() throws Exception {
         cli.run("image", "build", "busybox").ok();
         cli.run(
                         "run",
@@ -162,7 +162,7 @@ class DiskFullTest {
     }
 
     @Test
-    void aVmThatWaitsCanBeRemovedAndMovedToWhereThereIsSpace() throws Exception {
+    void vmWaitingForSpaceCanBeRemovedOrMigrated() throws Exception {
         Path image = folder.resolve("empty.raw");
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(64 << 20);

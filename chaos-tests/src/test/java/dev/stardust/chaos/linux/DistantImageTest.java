@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** VMs whose images are on one host only, which is another than theirs. */
+/** Runs VMs whose image is stored only on another host. */
 @Tag("linux-portable")
 @Timeout(300)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -45,7 +45,7 @@ class DistantImageTest {
     private static final int LIMIT_MS = 120_000;
     private static final long IMAGE_BYTES = 1L << 30;
 
-    /** Near its end, which comes last if nobody asks for it. */
+    /** An offset near the image's end, which is fetched last unless a guest reads it. */
     private static final int AT_MIB = 1_000;
 
     private static final int READ_MIB = 16;
@@ -60,7 +60,7 @@ class DistantImageTest {
     private static Cli cli;
     private static String hash;
 
-    /** The other hosts join after the import: what was there before has not moved. */
+    /** The other hosts join after the import, so the image's chunks stay on the first host. */
     @BeforeAll
     static void importBeforeTheOthersJoin() throws Exception {
         nodes = new LocalCluster(folder);
@@ -75,7 +75,7 @@ class DistantImageTest {
         nodes.client(source).post("/cluster/init", Map.of());
         nodes.awaitState(source, "member", LIMIT_MS);
         Cli there = Cli.of(nodes, source);
-        there.run("image", "build", "busybox").ok(); // Brings a kernel.
+        there.run("image", "build", "busybox").ok(); // The build above also imports a kernel.
         Path image = folder.resolve("distant.raw");
         GuestDisk.make(LabLinux.prepare(LabCache.ofUser()), folder, image);
         append(image);
@@ -97,7 +97,7 @@ class DistantImageTest {
         }
     }
 
-    /** Adds random bytes behind the filesystem, and keeps the hash of those that are to be read. */
+    /** Appends random bytes after the file system, and records the hash of the part that the guest will read. */
     private static void append(Path image) throws Exception {
         Random random = new Random(1);
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
@@ -122,7 +122,7 @@ class DistantImageTest {
 
     @Test
     @Order(1)
-    void aGuestSpeaksBeforeATenthOfItsImageHasCome() throws Exception {
+    void guestRunsBeforeATenthOfItsImageIsFetched() throws Exception {
         long before = fetchedBytes();
         long beganNs = System.nanoTime();
         String script = "echo hello; exec sleep 100000";
@@ -138,7 +138,7 @@ class DistantImageTest {
 
     @Test
     @Order(2)
-    void aGuestWaitsForASourceThatIsAwayAndReadsRightOnceItIsBack() throws Exception {
+    void guestWaitsForAnUnreachableSourceAndThenReadsCorrectData() throws Exception {
         signal("STOP");
         try {
             CompletableFuture<Cli.Answer> reading = CompletableFuture.supplyAsync(() -> read(AT_MIB));
@@ -158,7 +158,7 @@ class DistantImageTest {
 
     @Test
     @Order(3)
-    void aVmWhoseSourceStaysAwayCanBeRemoved() throws Exception {
+    void vmWithAnUnreachableSourceCanBeRemoved() throws Exception {
         signal("STOP");
         try {
             CompletableFuture<Cli.Answer> reading = CompletableFuture.supplyAsync(() -> read(AT_MIB - READ_MIB));
@@ -185,7 +185,7 @@ class DistantImageTest {
                 () -> nodes.client(here).get("/vms/far").path("reason").asText().equals(reason));
     }
 
-    /** Has the guest read a part of its disk; what it says begins with the hash. */
+    /** Makes the guest read part of its disk. The output starts with the hash. */
     private static Cli.Answer read(int atMib) {
         String script = "dd if=/dev/vda bs=1M skip=" + atMib + " count=" + READ_MIB + " 2>/dev/null | sha256sum";
         try {

@@ -17,14 +17,17 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What people type every day answers as the table says; {@code ./stardust bench podman} asks podman, too. */
+/**
+ * Checks everyday commands against the table in {@code commands.yaml}. {@code ./stardust bench podman} runs the same
+ * table on podman.
+ */
 @Tag("linux-portable")
 class EverydayCommandsTest {
     @Test
     @Timeout(600)
     @ExtendWith(PortableNodes.Pair.class)
     @Tag("soak")
-    void everyLineAnswersAsItIsWritten(PortableNodes pair, @TempDir Path folder) throws Exception {
+    void everyCommandGivesTheListedResult(PortableNodes pair, @TempDir Path folder) throws Exception {
         Shell shell = Shell.of(folder, Cli.command(List.of()), pair.cli().environment());
         List<String> wrong = new ArrayList<>();
         List<String> images = pair.images();
@@ -44,10 +47,10 @@ class EverydayCommandsTest {
     }
 
     @Test
-    void whatIsOtherThanWithPodmanIsInTheUserGuide() throws Exception {
-        String guide = Files.readString(Installation.home().resolve("docs/guides/user-guide.md"));
+    void differencesFromPodmanAreDocumented() throws Exception {
+        String guide = Files.readString(Installation.home().resolve("docs/guides/docker.md"));
         String section =
-                guide.split("\n## Coming from docker or podman\n", 2)[1].split("\n## ", 2)[0];
+                guide.split("\n## Differences\n", 2)[1].split("\n## ", 2)[0];
         List<Row> rows = Row.all();
         assertTrue(rows.size() >= 60, () -> rows.size() + " rows");
         for (Row row : rows) {

@@ -36,12 +36,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real Linux guests that their agent boots, under QEMU's emulation. */
+/** Boots real Linux guests through the guest agent, under QEMU's emulation. */
 @Tag("linux-portable")
 class GuestBootTest {
     private static final long END_LIMIT_S = 20;
 
-    /** The agent waits for 30 s until it ends a machine that nobody looks at. */
+    /** The agent waits 30 s before it powers off a machine that no host is connected to. */
     private static final long LEAST_ABANDONED_S = 29;
 
     private static final long MOST_ABANDONED_S = 50;
@@ -76,7 +76,7 @@ class GuestBootTest {
         return QemuGuest.start(Files.createDirectory(work.resolve(name)), linux.vmlinux(), initrd, root, commandLine);
     }
 
-    /** Gives seconds from the end of the last connection to the machine's end. */
+    /** Returns the seconds between the close of the last connection and the power-off. */
     private static double abandon() throws Exception {
         try (QemuGuest guest = boot("abandoned", own, "stardust.root=/dev/vda")) {
             try (GuestAgent agent = guest.connect()) {
@@ -92,7 +92,7 @@ class GuestBootTest {
     }
 
     @Test
-    void theAgentBootsARootRunsItsWorkloadAndEndsTheMachine() throws Exception {
+    void agentBootsTheRootRunsTheWorkloadAndPowersOff() throws Exception {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
             exchange.sendResponseHeaders(200, PAGE.length);
@@ -127,7 +127,7 @@ class GuestBootTest {
                 await(agent.startWorkload(
                         workload(), Map.of("password", "swordfish".getBytes(StandardCharsets.US_ASCII))));
             }
-            // The host's end was closed: another one finds all as it was.
+            // The host closed its connection; a new connection finds the state unchanged.
             try (GuestAgent agent = guest.connect()) {
                 attachedHostsGetAllAndTheConsoleToo(guest, agent);
                 await(agent.shutDown());
@@ -170,13 +170,13 @@ class GuestBootTest {
 
     @Test
     @Tag("soak")
-    void anAddressComesByDhcpAndThePowerButtonEndsTheMachine() throws Exception {
+    void dhcpAssignsAnAddressAndThePowerButtonShutsDown() throws Exception {
         try (QemuGuest guest = boot("dhcp", own, "stardust.root=LABEL=stardust-root stardust.ip=dhcp")) {
             try (GuestAgent agent = guest.connect()) {
                 assertTrue(shell(agent, "ip -4 addr show eth0").contains("10.0.2.15/24"));
                 assertTrue(shell(agent, "ip route").contains("default via 10.0.2.2 dev eth0"));
                 assertEquals("nameserver 10.0.2.3\n", shell(agent, "cat /etc/resolv.conf"));
-                // The button's driver may come when the guest is ready already.
+                // The button's driver may load after the guest is ready.
                 shell(agent, "while ! [ -e /dev/input/event0 ]; do sleep 0.1; done");
                 guest.pressPowerButton();
                 guest.awaitEnd(END_LIMIT_S);
@@ -198,7 +198,7 @@ class GuestBootTest {
     }
 
     @Test
-    void anInitrdOfSomebodyElseBootsWithTheAgentBesideIt() throws Exception {
+    void foreignInitrdBootsWithTheAgentBesideIt() throws Exception {
         Path theirs = work.resolve("theirs.cpio");
         Path agentOnly = work.resolve("agent.cpio");
         GuestDisk.initrd(linux, theirs);
@@ -228,7 +228,7 @@ class GuestBootTest {
 
     @Test
     @Tag("soak")
-    void aMachineThatNobodyLooksAtEndsAWhileAfterItsWorkload() throws Exception {
+    void unattendedMachinePowersOffAfterItsWorkload() throws Exception {
         double seconds = abandoned.get(MOST_ABANDONED_S + QemuGuest.LIMIT_S, TimeUnit.SECONDS);
         assertTrue(seconds > LEAST_ABANDONED_S, seconds + " s");
     }

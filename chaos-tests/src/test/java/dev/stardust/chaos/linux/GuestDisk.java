@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 
-/** A small root, and an initrd that some other distribution could have made. */
+/** Builds a small root file system, and initrds like those of other distributions. */
 final class GuestDisk {
     static final String UUID = "3f2c1f0e-8d0b-4c3a-9a53-7d1d8a1e5b21";
     static final String MACHINE_ID = "1".repeat(32) + "\n";
@@ -55,7 +55,7 @@ final class GuestDisk {
 
     private GuestDisk() {}
 
-    /** Makes a root of busybox, with an ext4 filesystem. */
+    /** Creates an ext4 root file system with busybox. */
     static void make(LabLinux linux, Path work, Path image) throws IOException {
         Path tree = Files.createDirectory(work.resolve("tree"));
         for (String folder : List.of("bin", "etc", "proc", "sys", "dev", "run", "tmp", "root")) {
@@ -73,7 +73,7 @@ final class GuestDisk {
         Path begin = Files.writeString(tree.resolve("etc/begin"), BEGIN);
         begin.toFile().setExecutable(true);
         addIdentity(tree);
-        // As systemd-resolved leaves it, whose folder is not there.
+        // A dangling link, as systemd-resolved leaves it.
         Files.createSymbolicLink(tree.resolve("etc/resolv.conf"), Path.of("../run/systemd/resolve/stub-resolv.conf"));
         External.run(
                 MKFS_TIMEOUT_S,
@@ -108,7 +108,7 @@ final class GuestDisk {
         write(linux, file, List.of("virtio_pci", "virtio_blk", "virtio_net", "virtio_console"), INITRD_END);
     }
 
-    /** Writes an initrd that sends random bytes where an agent would speak to its host. */
+    /** Writes an initrd that sends random bytes to the agent's port. */
     static void hostileInitrd(LabLinux linux, Path file) throws IOException {
         write(linux, file, List.of("virtio_pci", "virtio_console"), HOSTILE_END);
     }

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** VMs that run before their bundle is read, and before their memory is on their host. */
+/** Tests lazy loading: VMs run before their bundle has been read and before their memory is on their host. */
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
@@ -92,7 +92,7 @@ class LazyStartTest {
     }
 
     @Test
-    void aLinuxAnswersOnAnotherHostBeforeItsFileIsReadAndFindsAllItsMemory() throws Exception {
+    void linuxRespondsBeforeItsBundleIsReadAndKeepsAllItsMemory() throws Exception {
         byte[] goods = new byte[24 << 20];
         new Random(18).nextBytes(goods);
         String sum = HexFormat.of().formatHex(MessageDigest.getInstance("MD5").digest(goods)) + "  -\n";
@@ -145,7 +145,7 @@ class LazyStartTest {
     @ParameterizedTest
     @MethodSource("hypervisors")
     @Tag("soak")
-    void aGuestThatWaitsIsTakenBackWithABadFileAndOutlivesItsNode(String hypervisor) throws Exception {
+    void waitingGuestIsRemovedIfItsBundleIsBadAndSurvivesItsNode(String hypervisor) throws Exception {
         assertTrue(
                 ArrivingRam.isPossible(),
                 "this test needs /dev/userfaultfd: Linux 6.1, and root or the right to open it");

@@ -20,19 +20,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** A node that takes this Linux for another system, and so may call nothing of its C library. */
+/** Runs a node that treats this Linux as macOS or Windows, and so must not call Linux's C library. */
 @Tag("soak")
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
 class OtherSystemsTest {
     @Test
-    void aBundleOfLinuxRunsOnAStandInForWindowsAndComesBack(PortableNodes pair) throws Exception {
+    void linuxBundleRoundTripsThroughSimulatedWindows(PortableNodes pair) throws Exception {
         thereAndBack(pair, "windows");
     }
 
     @Test
-    void aBundleOfLinuxRunsOnAStandInForMacosAndComesBack(PortableNodes pair) throws Exception {
+    void linuxBundleRoundTripsThroughSimulatedMacos(PortableNodes pair) throws Exception {
         thereAndBack(pair, "macos");
     }
 
@@ -70,7 +70,7 @@ class OtherSystemsTest {
                     URI.create("http://127.0.0.1:" + port + "/state").toURL().openStream()) {
                 assertEquals("goods\nmore\n", new String(page.readAllBytes(), StandardCharsets.UTF_8));
             }
-            // QEMU's gateway is the host's loopback, at which that same port is.
+            // QEMU's gateway address is the host's loopback, where the same port is open.
             cli.run("exec", "abroad", "sh", "-c", "! timeout 2 wget -qO- 10.0.2.2:" + port + "/state")
                     .ok();
             cli.run("snapshot", "create", "abroad").refused(6, "Linux", "--type disk");

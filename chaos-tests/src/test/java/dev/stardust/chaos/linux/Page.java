@@ -6,16 +6,16 @@ import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 
-/** What a guest serves at a port of this host. */
+/** Fetches the web page that a guest serves on a published port. */
 final class Page {
     private static final int TIMEOUT_MS = 5_000;
 
     private Page() {}
 
     /**
-     * Gets it by 127.0.0.1.
+     * Fetches the page from 127.0.0.1.
      *
-     * @throws IllegalStateException if nobody serves there
+     * @throws IllegalStateException if no server responds
      */
     static String get(int port) {
         return get("127.0.0.1", port);

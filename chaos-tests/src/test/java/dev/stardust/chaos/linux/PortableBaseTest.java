@@ -20,15 +20,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Linux guests that start from a moment of another. */
+/** Starts Linux guests from a base, the saved state of another running VM. */
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
 class PortableBaseTest {
-    /** A guest's clock is set anew by its host; what comes on top is how long the command takes. */
+    /** The host sets the guest's clock; the tolerance covers the duration of the command. */
     private static final long MAX_CLOCK_OFF_S = 5;
 
-    /** Old enough for a clock that stood still since to be seen. */
+    /** The base must be old enough that a clock which was not set is noticed. */
     private static final long AGE_MS = 8_000;
 
     private static final String COUNT =
@@ -51,7 +51,7 @@ class PortableBaseTest {
     }
 
     @Test
-    void twoVmsRunOnFromOneMomentApartWithTheirAgentsAndRightClocks() throws Exception {
+    void twoVmsResumeFromOneBaseWithSeparateStateAndCorrectClocks() throws Exception {
         String printed = pair.run(
                         "-d",
                         "--net",
@@ -100,10 +100,10 @@ class PortableBaseTest {
         }
     }
 
-    /** Its disk lies on the chunks of the base from then on, and on its host alone has layers. */
+    /** After the save, the VM's disk is backed by the base's chunks, and only its own host has its layers. */
     @Test
     @Tag("soak")
-    void aVmThatWasKeptHasItsFilesAfterARestartAndElsewhere() throws Exception {
+    void savedVmKeepsItsFilesAfterRestartAndMigration() throws Exception {
         pair.run(
                         "-d",
                         "--host",
@@ -138,7 +138,7 @@ class PortableBaseTest {
         pair.remove("kept");
     }
 
-    /** The first only tells what was written, the last takes writes. */
+    /** Counts the disk's layers. The first only records which blocks were written; the last receives new writes. */
     private static long layers(Path folder) {
         try (Stream<Path> files = Files.list(folder)) {
             return files.filter(file -> file.getFileName().toString().startsWith("disk-0.delta"))

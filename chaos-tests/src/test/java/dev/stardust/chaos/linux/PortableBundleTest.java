@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Linux guests that go from one cluster to another in a file. */
+/** Moves Linux guests from one cluster to another in a bundle (a .smolmachine file). */
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
@@ -42,7 +42,7 @@ class PortableBundleTest {
     private static LocalCluster elsewhere;
     private static LocalCluster.Member node;
 
-    /** A node that has never seen an image. */
+    /** Starts a second cluster that has no images. */
     @BeforeAll
     static void nodes(PortableNodes given) throws Exception {
         pair = given;
@@ -77,7 +77,7 @@ class PortableBundleTest {
     }
 
     @Test
-    void aRunningVmGoesOnInAnotherClusterAsAnother() throws Exception {
+    void runningVmResumesInAnotherClusterWithANewIdentity() throws Exception {
         String file = folder.resolve("shop.smolmachine").toString();
         String key = folder.resolve("alice").toString();
         String port = PortableNodes.freePort() + ":80";
@@ -114,7 +114,7 @@ class PortableBundleTest {
         assertNotEquals(pair.shell("shop", id), once);
         there("rm", "--force", "branch").ok();
 
-        // What the node has read of this file it does not read again.
+        // The node does not read again the parts of this file that it already has.
         byte[] bytes = Files.readAllBytes(Path.of(file));
         bytes[bytes.length / 10] ^= 1;
         Files.write(Path.of(file), bytes);
@@ -126,7 +126,7 @@ class PortableBundleTest {
 
     @Test
     @Tag("soak")
-    void memoryThatDoesNotFitIsLeftForABootAndThatIsTold() throws Exception {
+    void incompatibleMemoryFallsBackToABootWithANotice() throws Exception {
         Path file = folder.resolve("unfit.smolmachine");
         Path password = Files.writeString(folder.resolve("password"), "open sesame\n");
         pair.run("-d", "--memory", "128MiB", "--name", "unfit", "busybox", "sleep", "1000")
@@ -145,7 +145,7 @@ class PortableBundleTest {
                 .ok();
         pair.remove("unfit");
 
-        // No machine of two CPUs takes the state of one.
+        // A machine with two CPUs cannot restore the state of one CPU.
         Path other = folder.resolve("other.smolmachine");
         char[] word = "open sesame".toCharArray();
         try (BundleFile bundle = BundleFile.open(file)) {
@@ -167,7 +167,7 @@ class PortableBundleTest {
 
     @Test
     @Tag("soak")
-    void disksAloneBootAndSecretsStayBehind() throws Exception {
+    void diskOnlyBundleBootsAndContainsNoSecrets() throws Exception {
         String file = folder.resolve("safe.smolmachine").toString();
         Path secret = Files.writeString(folder.resolve("secret"), "told to nobody\n");
         pair.run(
@@ -203,7 +203,7 @@ class PortableBundleTest {
 
     @Test
     @Tag("soak")
-    void aVmWithAVolumeGoesOnFromAWebServerWithoutACluster() throws Exception {
+    void vmWithAVolumeResumesFromAUrlWithoutACluster() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "far", "-v", "load:/data:size=64M", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.shell("far", "echo goods >/data/state; sync; echo mind >/run/memory");

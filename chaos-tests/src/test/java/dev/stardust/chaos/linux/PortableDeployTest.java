@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A deployment file that is deployed again and again, with Linux guests. */
+/** Redeploys a deployment file with Linux guests several times. */
 @Tag("linux-portable")
 @ExtendWith(PortableNodes.Pair.class)
 class PortableDeployTest {
@@ -48,7 +48,7 @@ class PortableDeployTest {
                 .formatted(name, memory, PortableNodes.HYPERVISOR, name);
     }
 
-    /** When a VM was started last, about. */
+    /** Returns the approximate time of a VM's last start. */
     private static long began(String vm) {
         return System.currentTimeMillis() - pair.vm(vm).path("uptimeMs").asLong();
     }
@@ -58,7 +58,7 @@ class PortableDeployTest {
         deploy(vm("web", "96MiB") + vm("old", "96MiB")).ok();
         pair.awaitReady("web");
         pair.awaitReady("old");
-        pair.shell("web", "echo disk >/kept; echo volume >/data/kept"); // Not synced: its end writes it.
+        pair.shell("web", "echo disk >/kept; echo volume >/data/kept"); // Not synced: the shutdown must flush it.
         long oldBegan = began("old");
 
         Answer same = deploy(vm("web", "96MiB") + vm("old", "96MiB")).ok();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What is killed below a Linux guest, and what is left of it then. */
+/** Kills the QEMU, the worker or the node of a Linux guest, and checks the outcome. */
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
@@ -53,7 +53,7 @@ class PortableFaultTest {
 
     @Test
     @Tag("soak")
-    void aQemuThatIsKilledIsToldWithItsReasonAndItsVmStartsAgain() throws Exception {
+    void killedQemuIsReportedAndItsVmCanRestart() throws Exception {
         startOnQemu("victim", pair.first());
         startOnQemu("bystander", pair.first());
         assertEquals(pair.vm("victim").path("workerPid"), pair.vm("bystander").path("workerPid"));
@@ -89,7 +89,7 @@ class PortableFaultTest {
 
     @Test
     @Tag("soak")
-    void aNodeThatWasKilledFindsItsGuestsRunningWhenItIsBack() throws Exception {
+    void killedNodeFindsItsGuestsRunningAfterARestart() throws Exception {
         Member host = pair.second();
         start("survivor", host);
         pair.shell("survivor", "echo kept >/run/kept");

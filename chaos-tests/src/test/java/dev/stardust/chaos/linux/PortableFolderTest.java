@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Folders of the host in a guest, live. */
+/** Tests host directories that are shared with a running guest. */
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
@@ -35,7 +35,7 @@ class PortableFolderTest {
         pair = given;
     }
 
-    /** More than the guest can keep in memory; its MD5. */
+    /** Writes a file larger than the guest's memory, and returns its MD5. */
     private static String large(Path file) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("MD5");
         byte[] part = new byte[1 << 20];
@@ -57,7 +57,7 @@ class PortableFolderTest {
     }
 
     @Test
-    void aFolderIsTheSameOnBothSidesAndNothingBesideItIsReached() throws Exception {
+    void sharedDirectoryIsInSyncAndTheGuestCannotLeaveIt() throws Exception {
         Path folder = Files.createDirectories(host.resolve("a folder, of mine"));
         Path secret = Files.writeString(host.resolve("secret"), "not for guests");
         Files.createSymbolicLink(folder.resolve("out"), secret);
@@ -98,7 +98,7 @@ class PortableFolderTest {
                 pair.vm("shared").path("volumes").path(0).path("folder").asText());
         pair.cli().run("migrate", "shared", "--to", pair.second().name()).refused(6, "a folder of its host");
 
-        // Neither the node's end nor its return is noticed in the guest.
+        // The guest notices neither the node's death nor its restart.
         LocalCluster.killNode(pair.first());
         pair.nodes().start(pair.first());
         pair.nodes().awaitState(pair.first(), "member", PortableNodes.LIMIT_MS);
@@ -130,7 +130,7 @@ class PortableFolderTest {
     }
 
     @Test
-    void whatCannotBeGivenIsRefusedInWords() throws Exception {
+    void invalidHostDirectoryIsRefusedWithAReason() throws Exception {
         Path file = Files.writeString(host.resolve("file"), "x");
         pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true").refused(125, "there is no folder");
         pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is no folder");

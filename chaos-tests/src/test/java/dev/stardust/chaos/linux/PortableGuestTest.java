@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What one does to a Linux guest that runs, and what such a guest does to others. */
+/** Tests commands on a running Linux guest, and its isolation from other guests. */
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
@@ -36,7 +36,7 @@ class PortableGuestTest {
     private static final int BLOCK_BYTES = 512;
     private static final int TOOL_TIMEOUT_S = 60;
 
-    /** Waits until all are there; one that waits in vain has a code of its own. */
+    /** Waits until all commands have started; a timeout gives a distinct exit code. */
     private static final String MEET =
             """
             mkdir -p /tmp/here
@@ -109,7 +109,7 @@ class PortableGuestTest {
     }
 
     @Test
-    void whatTheGuestMeasuresIsShownWithItsDevices() throws Exception {
+    void inspectShowsGuestMetricsAndDevices() throws Exception {
         String shown = pair.cli().run("inspect", "good").ok().out();
         assertTrue(
                 shown.matches("(?s).*\nhypervisor +" + (PortableNodes.ON_QEMU ? "qemu/tcg" : "kvm") + "\n.*"), shown);
@@ -147,7 +147,7 @@ class PortableGuestTest {
     }
 
     @Test
-    void aGuestThatIsNotWellIsToldAsUnhealthy() throws Exception {
+    void failingHealthCheckIsReportedAsUnhealthy() throws Exception {
         Path file = Files.writeString(folder.resolve("health.yaml"), HEALTH.formatted(PortableNodes.HYPERVISOR));
         pair.cli().run("deploy", file.toString()).ok();
         pair.awaitReady("patient");
@@ -170,10 +170,10 @@ class PortableGuestTest {
                 () -> pair.vm("patient").path("health").asText().equals(health));
     }
 
-    /** The guest speaks to its host at the agent's port, without end and without sense. */
+    /** The guest sends endless random data to the agent's port. */
     @Test
     @Tag("soak")
-    void aGuestThatFloodsItsAgentsPortHurtsNoOther() throws Exception {
+    void guestFloodingItsAgentPortDoesNotAffectOthers() throws Exception {
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
         Path initrd = folder.resolve("hostile.cpio");
         GuestDisk.hostileInitrd(linux, initrd);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** A Linux guest that checks itself moves between two nodes while it works. */
+/** Migrates a busy, self-checking Linux guest back and forth between two nodes. */
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
@@ -26,8 +26,8 @@ class PortableMigrationTest {
     private static final int MOVES = 4;
 
     /**
-     * Each line's sum is of its number and the sum before; the disk gives back what was written, not the guest's memory.
-     * The file is renamed into place, so that whoever reads it beside the guest's work finds it whole.
+     * Each line's checksum covers its number and the previous checksum, and is read back from the disk, not from the
+     * guest's cache. The file is renamed into place, so that a concurrent reader finds it complete.
      */
     private static final String CHAIN =
             """
@@ -60,7 +60,7 @@ class PortableMigrationTest {
     }
 
     @Test
-    void aGuestThatWritesAndServesMovesToAndFroAndLosesNothing() throws Exception {
+    void busyGuestMigratesBackAndForthWithoutDataLoss() throws Exception {
         int port = PortableNodes.freePort();
         pair.run(
                         "-d",
@@ -103,7 +103,7 @@ class PortableMigrationTest {
                 "the page comes", PortableNodes.LIMIT_MS, () -> Page.get(port).equals("at work\n"));
     }
 
-    /** Checks every link; gives the number of the last. */
+    /** Checks every link of the checksum chain, and returns the number of the last. */
     private static int check(String log) {
         assertFalse(log.contains("BROKEN"), log);
         int n = 0;

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Two nodes as processes, with an image of busybox, whose VMs run on {@link #HYPERVISOR}. One such pair serves all classes of
- * tests; it ends with the last.
+ * Two node processes with a busybox image, whose VMs run on {@link #HYPERVISOR}. All test classes share one pair, which
+ * stops after the last of them.
  */
 final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     static final int LIMIT_MS = 90_000;
@@ -43,7 +43,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     private final Member second;
     private final Cli cli;
 
-    /** Gives tests the pair. */
+    /** Injects the pair into tests. */
     static final class Pair implements ParameterResolver {
         @Override
         public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
@@ -58,9 +58,9 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         }
     }
 
-    /** Starts them; images that this machine has made before are taken from its cache. */
+    /** Starts the nodes. Images that were built before come from the user's cache. */
     PortableNodes() throws Exception {
-        // Not in target: unix sockets below it have short names.
+        // Not in target: paths of Unix sockets must be short.
         folder = Files.createTempDirectory("stardust-linux-");
         nodes = new LocalCluster(folder);
         Thread cleaner = new Thread(nodes::close, "end-portable-nodes");
@@ -78,7 +78,10 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         }
     }
 
-    /** Also where QEMU could use KVM; and with both compilers, as users have it: the first alone takes long to hash images. */
+    /**
+     * Forces emulation even where QEMU could use KVM. Enables both JIT compilers, as users have it: with C1 alone,
+     * hashing images is slow.
+     */
     static List<String> emulating(List<String> command) {
         return Stream.concat(Stream.of("env", "STARDUST_ACCEL=tcg", "STARDUST_JAVA_OPTIONS="), command.stream())
                 .toList();
@@ -96,7 +99,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         return second;
     }
 
-    /** The command, which asks the first node. */
+    /** Returns a CLI for the first node. */
     Cli cli() {
         return cli;
     }
@@ -122,7 +125,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         return all.toArray(String[]::new);
     }
 
-    /** The name of an image of Debian with Redis, which is made when it is first asked for. */
+    /** Returns the name of a Debian image with Redis, and builds it on first use. */
     String debian() throws Exception {
         if (!images().contains("debian")) {
             cli.runLong("image", "build", "debian", "--size", "512MiB", "--packages", "redis-server")
@@ -131,12 +134,12 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         return "debian";
     }
 
-    /** Runs a shell's script in a guest; it must go well. */
+    /** Runs a shell script that must succeed in a guest, and returns its output. */
     String shell(String vm, String script) throws Exception {
         return cli.run("exec", vm, "sh", "-c", script).ok().out();
     }
 
-    /** All that a VM wrote to its serial port. */
+    /** Returns a VM's serial log. */
     String log(String vm) {
         try {
             return cli.run("logs", vm).ok().out();
@@ -148,12 +151,11 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         }
     }
 
-    /** The names of all images. */
     List<String> images() throws Exception {
         return cli.run("image", "ls", "-q").ok().out().lines().toList();
     }
 
-    /** What is known of a VM. */
+    /** Returns a VM's status. */
     JsonNode vm(String name) {
         return nodes.client(first).get("/vms/" + name);
     }
@@ -169,7 +171,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
                 vm + " is ready", LIMIT_MS, () -> vm(vm).path("ready").asBoolean());
     }
 
-    /** Ends a VM at once and forgets it. */
+    /** Stops and removes a VM at once. */
     void remove(String vm) throws Exception {
         cli.run("rm", "--force", vm).ok();
     }
@@ -182,7 +184,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
                 : ProcessHandle.of(shown.path("workerPid").asLong()).orElseThrow();
     }
 
-    /** The QEMU that runs a VM, by what the kernel says of the children of its worker: each works in its VM's folder. */
+    /** Finds a VM's QEMU among its worker's child processes, by its working directory. */
     ProcessHandle qemu(String vm) {
         long worker = vm(vm).path("workerPid").asLong();
         return ProcessHandle.of(worker).stream()
@@ -197,11 +199,11 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         try {
             return Files.readSymbolicLink(Path.of("/proc/" + process.pid() + "/cwd"));
         } catch (IOException e) {
-            return Path.of("/"); // It has ended meanwhile.
+            return Path.of("/"); // The process has exited meanwhile.
         }
     }
 
-    /** A TCP port of loopback that nobody has. */
+    /** Returns an unused TCP port on loopback. */
     static int freePort() throws IOException {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             return socket.getLocalPort();

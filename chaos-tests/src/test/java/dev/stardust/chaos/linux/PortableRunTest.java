@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code stardust run IMAGE} as those use it who know container tools. */
+/** Tests {@code stardust run IMAGE} as users of container tools would use it. */
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
@@ -53,7 +53,7 @@ class PortableRunTest {
 
     @Test
     @Timeout(900)
-    void aShellOfDebianAtATerminalIsTypedAtInterruptedAndGivesItsCode() throws Exception {
+    void interactiveDebianShellHandlesInputInterruptsAndExitCode() throws Exception {
 
         List<String> command =
                 Cli.command(List.of(), PortableNodes.runWords("--rm", "-it", "--name", "shell", pair.debian(), "bash"));
@@ -81,7 +81,7 @@ class PortableRunTest {
     }
 
     @Test
-    void aPageOfTheGuestIsSeenFromTheHostUntilTheVmIsStoppedByItsAgent() throws Exception {
+    void publishedPortServesUntilTheVmIsStopped() throws Exception {
         int port = PortableNodes.freePort();
         int everywhere = PortableNodes.freePort();
         assertEquals(
@@ -152,7 +152,7 @@ class PortableRunTest {
     }
 
     @Test
-    void aContainersImageRunsWithWhatItIsGivenAsContainerToolsDoAndGoesByItself(@TempDir Path folder) throws Exception {
+    void containerImageHonoursDockerOptionsAndIsRemovedOnExit(@TempDir Path folder) throws Exception {
         pair.cli()
                 .run(
                         "image",
@@ -229,11 +229,11 @@ class PortableRunTest {
     }
 
     @Test
-    void theNextVmThatPassesGetsAGuestThatWaitedAndIsAsAnyOther() throws Exception {
+    void nextAutoRemovedVmUsesASpareGuest() throws Exception {
         String here = "--host=" + pair.first().name();
         Path vms = pair.first().vmFolder("handed").getParent();
         Set<String> ids = new HashSet<>();
-        // Only a VM that was spared its boot calls for one, and this may be the image's first.
+        // Only a VM that used a cached boot triggers a spare guest, and this may be the image's first boot.
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
             assertTrue(run < 10, "no guest waits");
             assertTrue(ids.add(pair.runOnQemu("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
@@ -266,13 +266,13 @@ class PortableRunTest {
     }
 
     @Test
-    void aVmThatCannotStartWithItsMemoryIsRefusedInWords() throws Exception {
+    void invalidOrTooSmallMemoryIsRefusedWithAReason() throws Exception {
         pair.run("--rm", "--memory", "64M", "busybox", "true").refused(125, "64 MiB");
         pair.run("--rm", "--memory", "64Q", "busybox", "true").refused(125, "--memory: ");
     }
 
     @Test
-    void exitCodesAreTheCommandsOrOurs() throws Exception {
+    void exitCodeIsTheCommandsOrNamesTheFailure() throws Exception {
         assertEquals(127, pair.run("--rm", "busybox", "/no/such/program").code());
         assertEquals(126, pair.run("--rm", "busybox", "/etc/passwd").code());
         assertEquals(
@@ -281,7 +281,7 @@ class PortableRunTest {
     }
 
     @Test
-    void whatTheCommandIsGivenAndWhatItWritesGoThroughApart(@TempDir Path folder) throws Exception {
+    void inputSecretsAndBothOutputStreamsArePassedSeparately(@TempDir Path folder) throws Exception {
         Path secret = Files.writeString(folder.resolve("secret"), "swordfish");
         Path input = Files.writeString(folder.resolve("input"), "typed\n");
         Cli.Answer answer = pair.cli()

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Linux guests that are kept as they are, go back to that, and are copied while they run. */
+/** Snapshots, restores and clones running Linux guests. */
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
@@ -56,7 +56,7 @@ class PortableSnapshotTest {
     }
 
     @Test
-    void aVmGoesBackToWhatItWasAndLosesNothingByThat() throws Exception {
+    void restoreRollsBackTheVmAndKeepsASafetySnapshot() throws Exception {
         runCounting("shop");
         pair.shell(
                 "shop",
@@ -88,7 +88,7 @@ class PortableSnapshotTest {
         pair.awaitReady("shop");
         assertEquals("", pair.shell("shop", "ls /root"), "as it was made");
 
-        // Each is whole without the others.
+        // Each snapshot is complete without the others.
         pair.cli().run("snapshot", "rm", "shop-2", "shop-3").ok();
         pair.cli().run("snapshot", "restore", "--forget", "shop", "shop-1").ok();
         assertEquals("good\n", pair.shell("shop", "cat /root/state"));
@@ -97,7 +97,7 @@ class PortableSnapshotTest {
 
     @Test
     @Tag("soak")
-    void savedMemoryIsOfNoUseOnceTheDiskHasMovedOn() throws Exception {
+    void savedMemoryIsNotResumedAfterTheDiskHasChanged() throws Exception {
         runCounting("moved");
         pair.cli().run("snapshot", "create", "moved").ok();
         pair.cli().run("snapshot", "restore", "--forget", "moved", "moved-1").ok();
@@ -110,14 +110,14 @@ class PortableSnapshotTest {
         pair.awaitReady("moved");
         assertEquals("new\n", pair.shell("moved", "cat /root/new; [ ! -e /run/memory ]"), "it booted from its disk");
 
-        // That of a VM at rest has its disk alone.
+        // A snapshot of a stopped VM contains only its disk.
         pair.cli().run("run", "--name", "other", "--from", "moved-2").ok();
         pair.awaitReady("other");
         assertEquals("new\n", pair.shell("other", "cat /root/new"));
     }
 
     @Test
-    void copiesOfARunningVmGoOnAsOthers() throws Exception {
+    void clonesResumeWithTheirOwnIdentity() throws Exception {
         int port = PortableNodes.freePort();
         pair.run(
                         "-d",
@@ -219,7 +219,7 @@ class PortableSnapshotTest {
 
     @Test
     @Tag("soak")
-    void aVolumeIsOfTheSameMomentAndEachCopyHasItsOwn() throws Exception {
+    void snapshotIncludesVolumesAndEachCopyGetsItsOwn() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "store", "-v", "facts:/data", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.awaitReady("store");
@@ -257,7 +257,7 @@ class PortableSnapshotTest {
 
     @Test
     @Tag("soak")
-    void aScheduleKeepsItsNewestAndLeavesOthersAndADiffTellsWhatChanged(@TempDir Path folder) throws Exception {
+    void scheduleKeepsItsNewestSnapshotsAndDiffShowsChanges(@TempDir Path folder) throws Exception {
         String vm = "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: "
                 + PortableNodes.HYPERVISOR + ", networks: [{type: nat}]," + " command: [sleep, '1000']%s}]";
         Path file = Files.writeString(folder.resolve("timed.yaml"), vm.formatted(""));
@@ -283,7 +283,7 @@ class PortableSnapshotTest {
     }
 
     @Test
-    void noProgramRunsOnInACopyBeforeItHasItsOwnRandomNumbersAndItsHookHasRun() throws Exception {
+    void cloneIsReseededAndRunsItsHookBeforeProgramsResume() throws Exception {
         String draws = "cd /run; while :; do read x </proc/sys/kernel/random/uuid; echo $x >>drawn; done";
         pair.run("-d", "--memory", "128MiB", "--name", "dice", "busybox", "sh", "-c", draws)
                 .ok();
@@ -293,7 +293,7 @@ class PortableSnapshotTest {
 
         pair.cli().run("clone", "dice", "--count", "2").ok();
 
-        // The first number after the hook may have been drawn before the moment.
+        // The first number after the hook may have been drawn before the snapshot.
         String read =
                 "cd /run; until [ $(grep -A2 copy drawn | wc -l) = 3 ]; do sleep 0.1; done; grep -n -A2 copy drawn";
         List<String> one = pair.shell("dice-clone-1", read).lines().toList();
@@ -305,7 +305,7 @@ class PortableSnapshotTest {
 
     @Test
     @Tag("soak")
-    void memoryAloneGoesOnOnlyOverTheDisksOfItsMoment() throws Exception {
+    void memoryOnlySnapshotRestoresOnlyOverUnchangedDisks() throws Exception {
         Cli cli = pair.cli();
         runCounting("mind");
         pair.shell("mind", "echo early >/run/memory; mount -o remount,ro /");
@@ -326,7 +326,7 @@ class PortableSnapshotTest {
     }
 
     @Test
-    void whatCannotBeIsRefusedInWords() throws Exception {
+    void invalidSnapshotRequestsAreRefusedWithAReason() throws Exception {
         pair.run("-d", "--memory", "128MiB", "--name", "one", "busybox", "sleep", "1000")
                 .ok();
         pair.cli()

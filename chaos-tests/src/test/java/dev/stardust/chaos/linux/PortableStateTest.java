@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Saved states and quick boots. */
+/** Tests snapshots under load, and boot options. */
 @Tag("soak")
 @Tag("linux-portable")
 @ExtendWith(PortableNodes.Pair.class)
@@ -30,8 +30,9 @@ class PortableStateTest {
     private static final long SEED = 18;
 
     /**
-     * Redis, which syncs each write to its log, and a client that counts up 16 keys. Now and then Redis forgets all and reads its log from
-     * the disk, past the cache. The client knows what each key must hold, so it ends when memory and disk are not of one moment.
+     * Runs Redis, which syncs each write to its log, and a client that increments 16 keys. Periodically Redis drops its
+     * data and reloads the log from the disk, bypassing the cache. The client knows each key's value, and exits if
+     * memory and disk are from different points in time.
      */
     private static final String STORE =
             """
@@ -48,19 +49,19 @@ class PortableStateTest {
             done
             """;
 
-    /** Ends once the store has read all its keys from the disk, and was asked for each since. */
+    /** Exits once Redis has reloaded all keys from the disk and the client has checked each of them. */
     private static final String CHECKED =
             "for i in 1 2; do rm -f /run/checked; until [ -e /run/checked ]; do sleep 0.1; done; done; ";
 
     @Test
     @Timeout(1800)
-    void aBusyStoreStaysRightForLong(PortableNodes pair) throws Exception {
+    void busyRedisStaysConsistentOverManyRounds(PortableNodes pair) throws Exception {
         saveAndGoOn(pair, ROUNDS);
     }
 
     @Test
     @Timeout(900)
-    void aBusyStoreIsRightWhicheverSnapshotsAreMadeRemovedAndGoneOnFrom(PortableNodes pair) throws Exception {
+    void busyRedisStaysConsistentThroughRandomSnapshotOperations(PortableNodes pair) throws Exception {
         saveAndGoOn(pair, 10);
     }
 
@@ -101,7 +102,7 @@ class PortableStateTest {
 
     @Test
     @Timeout(240)
-    void whatAQuickBootPutsOffComesLater(PortableNodes pair, @TempDir Path folder) throws Exception {
+    void workDeferredByAQuickBootIsDoneLater(PortableNodes pair, @TempDir Path folder) throws Exception {
         Path file = Files.writeString(
                 folder.resolve("quick.yaml"),
                 """
@@ -128,7 +129,7 @@ class PortableStateTest {
 
     @Test
     @Timeout(240)
-    void anImageTakesFurtherDisksAndWordsForItsKernel(PortableNodes pair) throws Exception {
+    void runAcceptsExtraDisksAndKernelArguments(PortableNodes pair) throws Exception {
         pair.run(
                         "--rm",
                         "--disk",

@@ -23,14 +23,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Linux VMs on three hosts that reboot, fall ill, and outlive their host. */
+/** Tests reboots, health checks, failover and volume migration of Linux VMs on three hosts. */
 @Tag("linux-portable")
 @Timeout(480)
 class PortableUpkeepTest {
     private static final String VM = "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR
             + ", networks: [], placement: {prefer: {doomed: 'yes'}}, ";
 
-    /** Appends numbers, and tells each once it is flushed. */
+    /** Appends numbers to a file, and prints each once it is flushed. */
     private static final String COUNTS =
             "n=$(tail -1 /data/n); while :; do n=$((n+1)); echo $n >>/data/n; sync; echo flushed $n; sleep 0.05; done";
 
@@ -89,7 +89,7 @@ class PortableUpkeepTest {
     }
 
     @Test
-    void whatWasFlushedToAReplicatedVolumeAndWhatASnapshotHasOutliveTheHost() throws Exception {
+    void replicatedVolumeAndSnapshotSurviveTheHost() throws Exception {
         operator.out("volume create rows --size 64MiB --host node-3 --durability replicated");
         assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +pending\n.*"));
         operator.with(
@@ -134,7 +134,7 @@ class PortableUpkeepTest {
     }
 
     @Test
-    void volumesMoveAlongAndStayWhenThatIsCalledOff() throws Exception {
+    void volumesMigrateWithTheVmAndStayIfItIsCancelled() throws Exception {
         operator.with(
                         "deploy",
                         "name: moving\nvms:\n- {" + VM.replace("prefer: {doomed: 'yes'}", "")

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Named volumes: what one VM wrote is there for the next one, and nobody else is in the way. */
+/** Tests named volumes: data persists from one VM to the next, and only one VM writes at a time. */
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
@@ -55,7 +55,7 @@ class PortableVolumeTest {
 
     @Test
     @Tag("soak")
-    void whatOneVmWroteTheNextOneReadsAndReadOnlyIsRefusedToWrite() throws Exception {
+    void dataPersistsBetweenVmsAndReadOnlyMountsRejectWrites() throws Exception {
         Cli.Answer first = once("kept:/srv/kept:size=64MiB", "ls -a /srv/kept | wc -l; echo text >/srv/kept/file");
         assertEquals("2\n", first.ok().out(), "a new volume is empty");
         Cli.Answer second = once(
@@ -73,7 +73,7 @@ class PortableVolumeTest {
 
     @Test
     @Tag("soak")
-    void aVolumeHasOneWriterAndStaysWhereItIsRead() throws Exception {
+    void volumeHasOneWriterAndStaysOnItsHost() throws Exception {
         pair.cli()
                 .run(
                         "volume",
@@ -107,7 +107,7 @@ class PortableVolumeTest {
 
     @Test
     @Tag("soak")
-    void whatWasSyncedIsThereAfterItsVmWasKilled() throws Exception {
+    void syncedDataSurvivesAKilledVm() throws Exception {
         hold("victim", "deep:/data:size=64MiB", pair.first());
         pair.shell("victim", "echo synced >/data/file; sync /data/file");
         pair.guestProcess("victim").destroyForcibly();
@@ -121,7 +121,7 @@ class PortableVolumeTest {
     }
 
     @Test
-    void whatIsInAVolumeIsBroughtInKeptCopiedEnlargedAndTakenBack(@TempDir Path folder) throws Exception {
+    void volumeIsImportedSnapshottedClonedResizedAndRestored(@TempDir Path folder) throws Exception {
         Cli cli = pair.cli();
         Path tree = Files.createDirectory(folder.resolve("tree"));
         Files.writeString(tree.resolve("fact"), "imported\n");

@@ -15,7 +15,7 @@ class PtyTest {
     private static final Duration LIMIT = Duration.ofSeconds(20);
 
     @Test
-    void aCommandAtATerminalIsTypedAtAndItsCodeIsKnown() throws Exception {
+    void commandGetsATerminalAndReportsItsExitCode() throws Exception {
         try (Pty pty = Pty.start(
                 List.of("sh", "-c", "test -t 0 && test -t 1 && echo \"it's $A\"; read x; echo got $x; exit 7"),
                 Map.of("A", "one"))) {
@@ -27,7 +27,7 @@ class PtyTest {
     }
 
     @Test
-    void controlCInterruptsAndWhatIsNotShownIsAnErrorWithWhatIs() throws Exception {
+    void controlCInterruptsAndMissingOutputIsReported() throws Exception {
         try (Pty pty = Pty.start(List.of("sh", "-c", "echo up; exec sleep 1000"), Map.of())) {
             pty.expect("up", LIMIT);
             AssertionError missing =

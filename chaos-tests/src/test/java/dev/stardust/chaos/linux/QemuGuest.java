@@ -20,7 +20,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/** A Linux guest under QEMU's emulation with an agent that is reached by its virtio-serial port. */
+/** A Linux guest under QEMU's emulation, whose agent is reached through a virtio-serial port. */
 final class QemuGuest implements AutoCloseable {
     static final long LIMIT_S = 60;
 
@@ -34,10 +34,10 @@ final class QemuGuest implements AutoCloseable {
     }
 
     /**
-     * Starts one.
+     * Starts a guest.
      *
-     * @param folder an empty one, for its sockets and its serial log
-     * @param root a disk, which is left as it is
+     * @param folder an empty directory for its sockets and serial log
+     * @param root the root disk, which is not modified
      */
     static QemuGuest start(Path folder, Path kernel, Path initrd, Path root, String commandLine) throws IOException {
         List<String> command = new ArrayList<>(List.of("qemu-system-x86_64", "-M", "q35,accel=tcg", "-cpu", "qemu64"));
@@ -80,7 +80,7 @@ final class QemuGuest implements AutoCloseable {
         }
     }
 
-    /** QEMU's socket is there a moment before it listens. */
+    /** Retries, because QEMU's socket exists shortly before it accepts connections. */
     private SocketChannel listening(Path socket) throws Exception {
         while (true) {
             SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
@@ -106,13 +106,13 @@ final class QemuGuest implements AutoCloseable {
         }
     }
 
-    /** What the guest wrote to its serial port. */
+    /** Returns the serial log. */
     String serial() throws IOException {
         Path log = folder.resolve("serial.log");
         return Files.exists(log) ? Files.readString(log, java.nio.charset.StandardCharsets.ISO_8859_1) : "";
     }
 
-    /** Waits until the serial log has that. */
+    /** Waits until the serial log contains the text. */
     void awaitSerial(String text) throws Exception {
         while (!serial().contains(text)) {
             requireTime("the serial log has no " + text);
@@ -120,7 +120,7 @@ final class QemuGuest implements AutoCloseable {
         }
     }
 
-    /** Runs a shell's command there to its end; gives its output. */
+    /** Runs a shell script in the guest and returns its output. */
     static String shell(GuestAgent agent, String script) throws Exception {
         Said said = new Said();
         Execution execution = said.of(await(agent.start(GuestCommand.of("sh", "-c", script), said)));
@@ -128,14 +128,13 @@ final class QemuGuest implements AutoCloseable {
         return said.output() + said.errorOutput() + (status.code() == 0 ? "" : "exit " + status.code());
     }
 
-    /** Presses its power button. */
     void pressPowerButton() throws IOException {
         try (Qmp qmp = new Qmp(folder.resolve("qmp.sock"))) {
             qmp.execute("system_powerdown", Map.of());
         }
     }
 
-    /** Waits until it has ended by itself. */
+    /** Waits until the guest has powered off. */
     void awaitEnd(long limitS) throws Exception {
         if (!process.waitFor(limitS, TimeUnit.SECONDS)) {
             throw new IOException("the guest still runs after " + limitS + " s: " + serial());

@@ -5,14 +5,14 @@ import dev.stardust.vm.agent.OutputListener;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 
-/** Keeps what a command in a guest writes. */
+/** Captures the output of a command in a guest. */
 final class Said implements OutputListener {
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();
     private final ByteArrayOutputStream errors = new ByteArrayOutputStream();
     private Execution execution;
     private int early;
 
-    /** Consumes what that one writes. */
+    /** Attaches to a command, and acknowledges the output received so far. */
     synchronized Execution of(Execution started) {
         execution = started;
         started.consumed(early);

@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** Serves a file by ranges, but one place of it by a byte a second until it is let go. */
+/** An HTTP server for range requests that throttles one part of a file to a byte per second until it is released. */
 final class StingyServer implements AutoCloseable {
     private static final int HELD_BYTES = 1_000;
 
@@ -48,7 +48,7 @@ final class StingyServer implements AutoCloseable {
                 to = from;
             }
             http.getResponseHeaders().add("Content-Range", "bytes " + from + "-" + to + "/" + file.length);
-            http.getResponseHeaders().add("Connection", "close"); // Else each answer waits for a delayed ACK.
+            http.getResponseHeaders().add("Connection", "close"); // Otherwise each response waits for a delayed ACK.
             http.sendResponseHeaders(206, to - from + 1L);
             http.getResponseBody().write(file, from, to - from + 1);
         } catch (InterruptedException e) {

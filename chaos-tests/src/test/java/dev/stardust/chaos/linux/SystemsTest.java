@@ -19,7 +19,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Ten images of different make, imported and run; {@code src/test/systems/make.sh} makes them. */
+/**
+ * Imports and runs ten images with different init systems and layouts, which {@code src/test/systems/make.sh} builds.
+ */
 @Tag("soak")
 @Tag("linux-portable")
 @Timeout(1800)
@@ -76,7 +78,7 @@ class SystemsTest {
         "fedora-like, systemctl is-active multi-user.target && test -d /boot/loader",
         "arch-like, systemctl is-active multi-user.target"
     })
-    void aSystemComesUpByItsOwnInitAndKeepsWhatItWrote(String name, String isUp, @TempDir Path folder)
+    void systemBootsWithItsOwnInitAndKeepsItsData(String name, String isUp, @TempDir Path folder)
             throws Exception {
         bring(name, "--boot");
         boolean seeded = name.equals("cloud");

@@ -36,7 +36,7 @@ class ReportTest {
     }
 
     @Test
-    void whatIsToldIsAlsoKept(@TempDir Path home) throws IOException {
+    void printedTextIsAlsoSaved(@TempDir Path home) throws IOException {
         ByteArrayOutputStream told = new ByteArrayOutputStream();
         PrintStream out = new PrintStream(told, true, StandardCharsets.UTF_8);
         Path file = new Report("a-name", "A title", "a command", out)
@@ -50,7 +50,7 @@ class ReportTest {
     }
 
     @Test
-    void theMachineIsDescribedWithoutItsFolders() {
+    void machineDescriptionContainsNoPaths() {
         String text = MachineDescription.text();
         assertTrue(text.contains(" CPUs, ") && text.contains(" GiB of memory"), text);
         assertTrue(!text.contains("unknown"), text);

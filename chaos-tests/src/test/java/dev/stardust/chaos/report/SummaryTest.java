@@ -17,7 +17,7 @@ class SummaryTest {
     }
 
     @Test
-    void ofNothingThereIsNoFigure() {
+    void emptyInputGivesNaN() {
         assertTrue(Double.isNaN(Summary.of(List.of()).median()));
         assertTrue(Double.isNaN(Summary.of(List.of()).worst()));
     }

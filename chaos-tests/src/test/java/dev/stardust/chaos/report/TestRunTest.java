@@ -71,7 +71,7 @@ class TestRunTest {
     }
 
     @Test
-    void whatPassedOnlyWhenItWasRunAgainIsNamed() throws IOException {
+    void testThatPassedOnlyOnRetryIsNamed() throws IOException {
         report(
                 "TEST-late.xml",
                 "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><flakyFailure message=\"late\"/></testcase>");

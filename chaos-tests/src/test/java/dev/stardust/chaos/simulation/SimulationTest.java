@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class SimulationTest {
     @Test
-    void noHistoryBreaksAnInvariantAndHostsDoDieInThem() {
+    void invariantsHoldInHistoriesWithHostFailures() {
         List<History> all = LongStream.rangeClosed(1, 40)
                 .mapToObj(seed -> History.of(seed, Bug.NONE))
                 .toList();

@@ -22,7 +22,7 @@ class HostileResultsTest {
     }
 
     @Test
-    void whatWentWrongIsKept() {
+    void failuresAreKept() {
         assertEquals(
                 List.of("net: with seed 1"),
                 HostileResults.parse(BLK + "wrong=net: with seed 1\n").wrong());

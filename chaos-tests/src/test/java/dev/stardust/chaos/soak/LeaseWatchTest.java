@@ -20,7 +20,7 @@ class LeaseWatchTest {
     }
 
     @Test
-    void allAliveIsNothingToTell() throws IOException {
+    void nothingIsReportedWhenAllHostsAreAlive() throws IOException {
         LeaseWatch watch = new LeaseWatch(3);
         watch.look("node-1", hosts("alive", "alive", "alive"));
         watch.unanswered();
@@ -30,7 +30,7 @@ class LeaseWatchTest {
     }
 
     @Test
-    void aDeadOrAMissingHostIsTold() throws IOException {
+    void deadOrMissingHostIsReported() throws IOException {
         LeaseWatch watch = new LeaseWatch(3);
         watch.look("node-1", hosts("alive", "dead", "alive"));
         watch.look("node-2", hosts("alive", "alive"));

@@ -18,7 +18,7 @@ class StoreKillTest {
     Path folder;
 
     @Test
-    void whatWasAcknowledgedSurvivesKillsWithinImportsRemovalsAndCollections() throws Exception {
+    void acknowledgedDataSurvivesKillsDuringImportRemovalAndCollection() throws Exception {
         long seed = System.nanoTime();
         KillRounds kills = new KillRounds(folder, new Random(seed));
         for (int round = 0; round < ROUNDS; round++) {

@@ -13,7 +13,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What users type: the launcher starts a JVM that each of these commands works in. */
+/** Runs store commands through the launcher script, whose JVM options must suit each of them. */
 final class StoreLauncherTest {
     private static final int TIMEOUT_S = 120;
 

@@ -10,7 +10,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** In a lab machine that is switched off: what its kernel had not written to the disk is lost. It takes every core. */
+/**
+ * Cuts the power of a lab machine, so that data which its kernel has not written to the disk is lost. Needs all cores.
+ */
 @Tag("alone")
 @Tag("soak")
 class StorePowerCutTest {
@@ -23,7 +25,7 @@ class StorePowerCutTest {
     private final long seed = System.nanoTime();
 
     @Test
-    void whatWasAcknowledgedSurvivesPowerCuts() throws Exception {
+    void acknowledgedDataSurvivesPowerCuts() throws Exception {
         try (PowerCuts cuts = new PowerCuts("store", folder, new Random(seed))) {
             for (int round = 0; round < ROUNDS; round++) {
                 assertEquals(List.of(), cuts.round(), "round " + round + " of seed " + seed);

@@ -12,7 +12,7 @@ class MemoryUseTest {
     private static final MemoryUse USE = new MemoryUse(4, 1, new Smaps(5000, 1000), 9000);
 
     @Test
-    void guestRamIsNobodysCost() {
+    void guestRamIsNotCountedAsOverhead() {
         assertEquals(1000, USE.ownKib());
         assertEquals(2000, USE.machineKib());
         assertEquals(250, USE.guestKib());

@@ -26,13 +26,13 @@ class SmapsTest {
             """;
 
     @Test
-    void guestRamIsToldFromTheRestByName() {
+    void guestRamIsRecognizedByName() {
         assertEquals(
                 new Smaps(1504, 1200), Smaps.parse(TEXT.lines(), m -> m.name().startsWith("/memfd:stardust-guest")));
     }
 
     @Test
-    void guestRamIsToldFromTheRestBySizeAndHavingNoFile() {
+    void guestRamIsRecognizedAsALargeAnonymousMapping() {
         assertEquals(
                 new Smaps(1504, 300), Smaps.parse(TEXT.lines(), m -> m.name().isEmpty() && m.sizeBytes() >= 64L << 20));
     }

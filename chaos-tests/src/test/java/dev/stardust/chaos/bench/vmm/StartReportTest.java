@@ -45,11 +45,11 @@ class StartReportTest {
         Map<String, Figures> results = new StartBench(List.of(one, two), nowhere).run(GUEST, 4);
         assertEquals(2 * (StartBench.WARM_UP + 4), order.size());
         assertEquals(List.of("one", "two"), List.copyOf(results.keySet()));
-        // The figures are the numbers of the calls: those of the warm-up are gone, the first is kept apart.
+        // The figures are call numbers: warm-up calls are dropped, and the first call is reported separately.
         assertEquals(4, results.get("one").us().size());
         assertEquals(1, results.get("one").firstUs());
         assertTrue(results.get("two").us().stream().allMatch(us -> us > 2 * StartBench.WARM_UP));
-        // In turns: each is first in half of the rounds.
+        // The contenders alternate: each goes first in half of the rounds.
         assertEquals(order.get(0), order.get(3));
         assertEquals(order.get(1), order.get(2));
     }
