@@ -105,7 +105,7 @@ class ArchitectureTest {
                                     // Builds images, copies files and starts local nodes.
                                     "dev.stardust.ops.build..",
                                     "dev.stardust.ops.copy..",
-                                    "dev.stardust.ops.demo..",
+                                    "dev.stardust.ops.local..",
                                     "dev.stardust.ops.launch.."))));
 
     /** Plain JUnit, since ArchUnit's own engine runs nothing when Maven is asked for single test classes. */

@@ -146,7 +146,7 @@ class BadInputTest {
                     count: 3
                     memory: 2048MiB
                 """);
-        cli.run("deploy", file.toString()).refused(REFUSED, "node-1", "4096", "MiB needed with what runs it");
+        cli.run("deploy", file.toString()).refused(REFUSED, "node-1", "4096", "MiB is needed including overhead");
     }
 
     @Test
@@ -221,7 +221,7 @@ class BadInputTest {
         run(List.of("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", full.toString()));
         try {
             start(full, LocalCluster.freePortBase(1))
-                    .refused(REFUSED, full.toString(), "is full", "8 MiB are left", "Free some space");
+                    .refused(REFUSED, full.toString(), "is full", "8 MiB free", "Free some space");
         } finally {
             run(List.of("umount", "-l", full.toString()));
         }

@@ -163,13 +163,13 @@ class CliTest {
                 deployed::toString);
         assertEquals("", cli.run("deploy", file.toString()).ok().err(), "nothing is restarted");
         Files.writeString(file, Files.readString(file).replace("64MiB", "80MiB"));
-        assertTrue(cli.run("deploy", file.toString()).ok().err().contains("web-1 is restarted (memory)"));
+        assertTrue(cli.run("deploy", file.toString()).ok().err().contains("restarting web-1 (changed: memory)"));
         LocalCluster.await(
                 "the changed guest runs", TIMEOUT_MS, () -> log("web-1").contains("memory=80MiB"));
         assertEquals("running", state("web-1"), "it is not taken for the one before");
         Path other = folder.resolve("other.yaml");
         Files.writeString(other, Files.readString(file).replace("name: two", "name: other"));
-        cli.run("deploy", other.toString()).refused(CONFLICT, "web-1", "of the deployment two", "stardust rm");
+        cli.run("deploy", other.toString()).refused(CONFLICT, "web-1", "in deployment two", "stardust rm");
         assertEquals(2, cli.run("ps", "-o", "json").json().size());
     }
 

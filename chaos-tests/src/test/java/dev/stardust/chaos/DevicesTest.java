@@ -165,15 +165,14 @@ class DevicesTest {
         assertTrue(
                 shown.matches("(?s).*\nhypervisor +qemu.*\nballoon.*|.*\nballoon +target\\.bytes=16\\.0 MiB.*"), shown);
         assertTrue(shown.matches("(?s).*\nrng.*\ncd.*"), shown);
-        cli.run("balloon", VM, "1GiB").refused(REFUSED, "in a machine of 67108864 bytes");
+        cli.run("balloon", VM, "1GiB").refused(REFUSED, "67108864 bytes");
         cli.run("balloon", VM, "much").refused(USAGE, "64MiB");
         cli.run("balloon", VM, "0MiB").ok();
     }
 
     @Test
     @Order(4)
-    void isoIsImportedOnceAndAnUnknownBootEntryIsRefused()
-            throws IOException, InterruptedException {
+    void isoIsImportedOnceAndAnUnknownBootEntryIsRefused() throws IOException, InterruptedException {
         Cli.Answer answer = cli.run("run", iso.toString(), "--name", "other", "--iso-entry", "none");
         assertTrue(answer.code() != 0 && answer.err().contains("has no entry none"), answer::toString);
         assertTrue(answer.err().contains("busy"), answer::toString);
@@ -184,7 +183,7 @@ class DevicesTest {
     @Order(5)
     void vmWithExtraDevicesCannotBeSavedAsABase() throws IOException, InterruptedException {
         cli.run("run", "--name", "rich", "--rng", "--save-base", "warm", "--save-when", "ready")
-                .refused(REFUSED, "more devices than disks");
+                .refused(REFUSED, "a base can have no devices other than disks");
         cli.run("inspect", "rich").refused(3, "rich");
     }
 

@@ -26,7 +26,7 @@ class DrainFaultTest {
                             "deploy",
                             "name: shop\nvms: [{name: web, memory: 32MiB, restart: always, args: rate_mibs=0, placement: {require: {ssd: 'yes'}}}]")
                     .ok();
-            operator.await("/vms/web/explanation", "death", "none can take it just now");
+            operator.await("/vms/web/explanation", "death", "no other host can take it right now");
             operator.out("drain node-3 --deadline 0s");
             operator.await("/vms/web", "state", "stopped");
 

@@ -152,7 +152,7 @@ class FiveHostsTest {
         String there = runs.get(0).code() == 0 ? "big-1" : "big-2";
         at(1).run("run", "--name", "big-3", "--memory", "2100MiB", "--host", "h2")
                 .ok();
-        at(1).run("migrate", there, "--to", "h2").refused(REFUSED, "h2", "MiB free", there);
+        at(1).run("migrate", there, "--to", "h2").refused(REFUSED, "h2", "MiB of memory free", there);
 
         List<Answer> moves = atOnce(List.of("migrate", there, "--to", "h3"), List.of("migrate", "big-3", "--to", "h3"));
         assertEquals(List.of(0, REFUSED), codes(moves), moves::toString);
@@ -219,8 +219,8 @@ class FiveHostsTest {
                 .isEmpty());
         assertEquals("stopped", host("h4").path("state").asText());
         String ps = at(1).run("ps").ok().out();
-        assertTrue(ps.matches("(?s).*by-id +unknown +h4 .*the node on host h4 was stopped; its VMs run on.*"), ps);
-        at(1).run("stop", "by-id").refused(REFUSED, "h4", "was stopped", "start it again");
+        assertTrue(ps.matches("(?s).*by-id +unknown +h4 .*the node on host h4 was stopped; its VMs keep running.*"), ps);
+        at(1).run("stop", "by-id").refused(REFUSED, "h4", "was stopped", "Start that node again");
 
         nodes.start(fourth);
         nodes.awaitState(fourth, "member", TIMEOUT_MS);

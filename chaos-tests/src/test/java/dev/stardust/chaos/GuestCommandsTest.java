@@ -109,10 +109,10 @@ class GuestCommandsTest {
 
     @Test
     void missingVmOrAgentGivesStardustsOwnExitCode() throws Exception {
-        cli.run("exec", "bare", "true").refused(OWN_FAILURE, "no agent runs in the guest of VM bare");
+        cli.run("exec", "bare", "true").refused(OWN_FAILURE, "VM bare has no guest agent");
         cli.run("exec", "nobody", "true").refused(OWN_FAILURE, "no VM nobody");
-        cli.run("attach", "web").refused(OWN_FAILURE, "web is there for no command");
-        cli.run("cp", "bare:/etc/hosts", folder.resolve("x").toString()).refused(6, "no agent runs");
+        cli.run("attach", "web").refused(OWN_FAILURE, "web has no main command");
+        cli.run("cp", "bare:/etc/hosts", folder.resolve("x").toString()).refused(6, "has no guest agent");
     }
 
     @Test

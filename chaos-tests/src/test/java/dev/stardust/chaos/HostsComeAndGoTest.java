@@ -84,7 +84,7 @@ class HostsComeAndGoTest {
                     cli.run("node", "rm", "--force", "node-1").ok().out());
             assertEquals(6, nodes.start(first).waitFor());
             String told = Files.readString(first.data().resolve("node.log"));
-            assertTrue(told.contains("was removed from its cluster") && !told.contains("waits for a majority"), told);
+            assertTrue(told.contains("was removed from its cluster") && !told.contains("waiting for a majority"), told);
             assertFalse(cli.run("node", "ls").ok().out().contains("listener"));
 
             for (Member leaving : List.of(second, third)) {
@@ -117,8 +117,8 @@ class HostsComeAndGoTest {
 
     @Test
     @Tag("soak")
-    void hostAddedAfterTheBackupSurvivesARestore(
-            @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
+    void hostAddedAfterTheBackupSurvivesARestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+            throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
@@ -136,7 +136,7 @@ class HostsComeAndGoTest {
             cluster.run("web", third, 32, GUEST);
 
             String told = operator.out("cluster restore --yes " + folder.resolve("backup"));
-            assertTrue(told.contains("dead from then on: " + old + ";"), told);
+            assertTrue(told.contains("will be marked dead: " + old + ";"), told);
             operator.await("/vms/web", "state", "running");
             operator.out("migrate web --to node-2");
             operator.out("migrate web --to node-3");
@@ -148,7 +148,7 @@ class HostsComeAndGoTest {
     private static void drainAlone(Cli cli) throws Exception {
         cli.run("node", "leave").refused(6, "last");
         Cli.Answer stuck = cli.run("drain", "node-1", "--watch");
-        assertTrue(stuck.code() == 6 && stuck.err().contains("web stays: no host for web"), stuck::toString);
+        assertTrue(stuck.code() == 6 && stuck.err().contains("web stays: cannot place web"), stuck::toString);
         cli.run("volume", "create", "more").refused(6, "is drained");
         cli.run("run", "--name", "more").refused(6, "node ready node-1");
         assertTrue(cli.run("drain", "node-1", "--deadline", "1s", "--watch")

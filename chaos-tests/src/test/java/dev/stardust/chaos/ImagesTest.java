@@ -81,7 +81,7 @@ class ImagesTest {
     void buildingBusyboxAlsoImportsTheDefaultKernel() throws Exception {
         assertEquals("[ ]\n", cli.run("kernel", "ls", "-o", "json").ok().out());
         Answer built = cli.run("image", "build", "busybox").ok();
-        assertTrue(built.out().contains("busybox: starts with debian-cloud, agent\n"), built::toString);
+        assertTrue(built.out().contains("busybox: boots with debian-cloud, agent\n"), built::toString);
         JsonNode kernel = cli.run("kernel", "ls", "-o", "json").json().path(0);
         assertEquals("debian-cloud", kernel.path("name").asText());
         assertEquals(newest.version(), kernel.path("version").asText());
@@ -97,7 +97,7 @@ class ImagesTest {
         assertEquals("debian-cloud", boot.path("kernel").asText());
         assertEquals("/dev/vda", boot.path("root").asText());
         assertEquals("[\"/bin/sh\"]", boot.path("workload").path("command").toString());
-        cli.run("image", "build", "busybox").refused(CONFLICT, "there is an image busybox already");
+        cli.run("image", "build", "busybox").refused(CONFLICT, "image busybox already exists");
         cli.run("image", "build", "busybox", "--name", "b", "--size", "1MiB").refused(REFUSED, "need a disk of");
         cli.run("kernel", "rm", "debian-cloud").refused(CONFLICT, "busybox");
     }
@@ -143,7 +143,7 @@ class ImagesTest {
 
         Answer imported = cli.run("image", "import", cow.toString()).ok();
         String start = "own " + newest.version() + " + /sbin/init";
-        assertTrue(imported.out().contains("cloud: starts with " + start + "\n"), imported::toString);
+        assertTrue(imported.out().contains("cloud: boots with " + start + "\n"), imported::toString);
         JsonNode boot = boot("cloud");
         assertEquals("PARTUUID=" + GptDisk.PARTITION, boot.path("root").asText());
         assertEquals("ext4", boot.path("rootType").asText());
@@ -174,7 +174,7 @@ class ImagesTest {
         Answer asked = cli.run("image", "import", "--boot", "--name", "asked", raw.toString())
                 .ok();
         assertTrue(
-                asked.out().contains("starts with default, agent")
+                asked.out().contains("boots with default, agent")
                         && asked.out().contains("debian-cloud now"),
                 asked::toString);
         cli.run("image", "import", "--name", "chosen", "--kernel", "debian-cloud", "--init", "/bin/sh", raw.toString())
@@ -223,7 +223,7 @@ class ImagesTest {
         assertEquals("7:8", workload.path("user").asText());
         String inspected = cli.run("image", "inspect", "layout").ok().out();
         assertTrue(inspected.contains("command     /bin/app --all\n"), inspected);
-        assertTrue(inspected.contains("kernel      the cluster's default one\n"), inspected);
+        assertTrue(inspected.contains("kernel      the cluster's default kernel\n"), inspected);
     }
 
     @Test
@@ -231,7 +231,7 @@ class ImagesTest {
     void kernelsAreChosenAndRemoved() throws Exception {
         Path packed = folder.resolve("tree/boot/vmlinuz-" + newest.version());
         cli.run("kernel", "import", packed.toString(), "--name", "debian-cloud").refused(CONFLICT, "already");
-        cli.run("kernel", "import", folder.resolve("layer.tar").toString()).refused(REFUSED, "no Linux kernel");
+        cli.run("kernel", "import", folder.resolve("layer.tar").toString()).refused(REFUSED, "is not a Linux kernel");
         Answer imported =
                 cli.run("kernel", "import", "--name", "bare", packed.toString()).ok();
         assertTrue(imported.out().startsWith("bare: Linux " + newest.version()), imported::toString);

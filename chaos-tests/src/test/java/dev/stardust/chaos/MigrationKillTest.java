@@ -47,7 +47,7 @@ class MigrationKillTest {
         System.out.println("copying takes " + calmMs + " ms when nobody is killed");
         assertTrue(
                 Files.readString(cluster.members().get(1).data().resolve("node.log"))
-                        .contains("COMMITTING while its guest runs"),
+                        .contains("COMMITTING while the guest is already running"),
                 "the guest was not handed over");
     }
 
@@ -60,7 +60,8 @@ class MigrationKillTest {
 
     @ParameterizedTest(name = "{0} {1}")
     @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
-    void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, Extent extent) throws IOException, InterruptedException {
+    void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, Extent extent)
+            throws IOException, InterruptedException {
         String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0);
         KillPlan plan = KillPlan.random(vm.toLowerCase(java.util.Locale.ROOT), victim, extent, calmMs, RANDOM);
         KillResult result = kills.run(plan);

@@ -59,7 +59,7 @@ public record Operator(LocalCluster nodes, Member at) {
 
     /** Waits until the VM would fail over if its host died. */
     public void awaitGuarded(String vm) {
-        await("/vms/" + vm + "/explanation", "death", "another host starts it");
+        await("/vms/" + vm + "/explanation", "death", "it restarts on another host");
     }
 
     /** Sends a signal to processes of this cluster. */

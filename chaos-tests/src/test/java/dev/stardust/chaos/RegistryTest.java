@@ -175,7 +175,7 @@ class RegistryTest {
     @Test
     void pullRunAndPushUseTheLoginThatPodmanStored() throws Exception {
         String name = host + "/team/app:1.2";
-        cli("image", "pull", name).refused(REFUSED, "refuses team/app", "podman login " + host);
+        cli("image", "pull", name).refused(REFUSED, "denies access to team/app", "podman login " + host);
         String auth = Base64.getEncoder().encodeToString("ann:pass".getBytes(StandardCharsets.UTF_8));
         Files.writeString(folder.resolve("none.json"), "{\"auths\":{\"" + host + "\":{\"auth\":\"" + auth + "\"}}}");
 
@@ -185,7 +185,7 @@ class RegistryTest {
         assertEquals("[\"/bin/hello\"]", boot.path("workload").path("command").toString());
         Answer same = cli("image", "pull", "team/app:1.2").ok();
         assertTrue(same.out().contains("nothing was fetched"), same::toString);
-        cli("image", "pull", "team/app:9").refused(NOT_FOUND, "has no 9 of team/app, but 1.2");
+        cli("image", "pull", "team/app:9").refused(NOT_FOUND, "has no version 9 of team/app; available tags: 1.2");
         cli("image", "pull", "team/odd:1").refused(REFUSED, "stardust: " + host + "/team/odd:1", "no name");
 
         // Even without a kernel, run finds the local image, and pulls it once it has been removed.
@@ -198,7 +198,7 @@ class RegistryTest {
         cli("image", "rm", "team-app-1-2").ok();
         Answer again = cli("run", "team/app:1.2");
         assertTrue(
-                again.err().contains("is pulled as team-app-1-2") && again.err().contains("kernel"), again::toString);
+                again.err().contains("pulling it as team-app-1-2") && again.err().contains("kernel"), again::toString);
 
         assertPushed(cli("image", "push", "team-app-1-2", "copy:2").ok());
         String log = Files.readString(nodes.members().get(0).data().resolve("node.log"));

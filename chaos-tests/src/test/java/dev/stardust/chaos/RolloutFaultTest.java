@@ -83,7 +83,7 @@ class RolloutFaultTest {
     void theNextLeaderFinishesTheUpdate() throws Exception {
         deployAndKillLeader(file(8, "rate_mibs=0 seed=2")).ok();
         assertAllRun("rate_mibs=0 seed=2");
-        assertTrue(operator.out("events shop").contains("is resumed by the leader"));
+        assertTrue(operator.out("events shop").contains("the leader is resuming the interrupted"));
     }
 
     @Test

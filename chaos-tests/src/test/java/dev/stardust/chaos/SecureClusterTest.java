@@ -54,7 +54,7 @@ class SecureClusterTest {
             operator.type("cluster token").refused(6, "cluster secure");
             FutureTask<Cli.Answer> secure = begin(operator, "cluster secure");
             operator.at("node-2").await("/cluster", "", "{\"host\":\"node-2\",\"stage\":\"speaks\"}");
-            assertEquals("with TLS: node-1, node-2\n", secure.get().ok().out());
+            assertEquals("hosts using TLS: node-1, node-2\n", secure.get().ok().out());
             assertEquals(
                     "node-1 accepts TLS\nnode-2 speaks TLS\nnode-1 refuses plain text\nnode-2 refuses plain text\n",
                     secure.get().err());
@@ -76,12 +76,12 @@ class SecureClusterTest {
             Operator there = operator.at("node-3");
             there.type(join).refused(6, "--token");
             there.type(join + " --token " + expired).refused(6, "expired");
-            there.type(join + " --token " + foreign).refused(6, "another cluster");
+            there.type(join + " --token " + foreign).refused(6, "different cluster");
             there.out(join + " --token " + operator.out("cluster token").strip());
             operator.out("run --name gone --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
             operator.out("cluster backup " + folder.resolve("backup"));
             operator.out("rm --force gone");
-            operator.type("cluster backup " + first.data().resolve("id.json")).refused(2, "is no backup");
+            operator.type("cluster backup " + first.data().resolve("id.json")).refused(2, "only a new file or an earlier backup");
             operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data())
                     .refused(4, "runs");
             operator.out("migrate web --to node-3");
@@ -94,18 +94,18 @@ class SecureClusterTest {
             LocalCluster.killHost(first);
             LocalCluster.killHost(second);
             there.type("run --name more").refused(5, "no majority", "nothing was done");
-            assertTrue(there.out("cluster status").contains("no majority answers"));
+            assertTrue(there.out("cluster status").contains("no majority of the voters is reachable"));
             there.await("/cluster/standing", "member", "false");
             there.type("run --name more").refused(5, "no majority", "cluster recover");
             assertTrue(there.out("ps").matches("(?s).*web +running.*"));
-            assertTrue(there.out("cluster recover --yes").contains("dead from then on: node-1, node-2"));
+            assertTrue(there.out("cluster recover --yes").contains("will be marked dead: node-1, node-2"));
             there.out("run --name later --memory 32MiB --args rate_mibs=0");
 
             nodes.start(first);
             there.await("/cluster", "alive", "2");
             there.out("cluster restore --yes " + folder.resolve("backup"));
             operator.await("/vms/gone", "state", "failed");
-            assertEquals("it was never started here", operator.of("gone", "reason"), "and no restart follows");
+            assertEquals("it was never started on this host", operator.of("gone", "reason"), "and no restart follows");
             for (String vm : List.of("web", "later")) {
                 operator.await("/vms/" + vm, "state", "running");
             }
@@ -145,7 +145,7 @@ class SecureClusterTest {
             }
             String status = last.out("cluster status");
             assertTrue(
-                    status.contains("half switched")
+                    status.contains("partly switched")
                             && status.contains("node-2 accepts TLS")
                             && status.contains("node-3 speaks TLS"),
                     status);
@@ -158,7 +158,7 @@ class SecureClusterTest {
             LocalCluster.await("node-2 has ended", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
                     .isEmpty());
             assertEquals(
-                    "with TLS: node-1, node-3\nnode-2 did not answer: start it, and run this again\n",
+                    "hosts using TLS: node-1, node-3\nnode-2 did not respond: start its node, then run" + " 'stardust cluster secure' again\n",
                     last.out("cluster secure"));
             assertTrue(last.out("cluster status").contains("node-2 accepts TLS"));
             nodes.start(second);

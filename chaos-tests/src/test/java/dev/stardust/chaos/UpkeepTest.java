@@ -85,7 +85,7 @@ class UpkeepTest {
         operator.await("/vms/twice", "restarts", "1");
         operator.await("/vms/twice", "state", "running");
         killWorker("twice");
-        operator.await("/vms/twice", "reason", "given up after 1 restarts");
+        operator.await("/vms/twice", "reason", "gave up after 1 restarts");
         operator.await("/events?name=again", "", "restart 2 follows");
         operator.out("stop again");
         operator.await("/vms/again", "state", "stopped");
@@ -145,7 +145,7 @@ class UpkeepTest {
                 .ok();
         works("busy", "node-1");
         String told = operator.out("migrate busy --to node-2 --bandwidth 4MiB/s --max-downtime 300ms");
-        assertTrue(told.contains("its guest slowed by"), told);
+        assertTrue(told.contains("guest throttled by"), told);
         works("busy", "node-2");
         operator.out("deployment rm --force busy");
     }
@@ -242,9 +242,9 @@ class UpkeepTest {
                     .path("job")
                     .asText();
             operator.await("/vms/torn", "state", "outgoing");
-            operator.type("rm torn").refused(4, "stop it first");
+            operator.type("rm torn").refused(4, "Stop it first");
             operator.out(command);
-            operator.await("/jobs/" + job, "message", "it was cancelled");
+            operator.await("/jobs/" + job, "message", "the migration was cancelled");
         }
         operator.type("inspect torn").refused(3, "torn");
         Path onTarget = cluster.nodes().member("node-2").vmFolder("torn");
@@ -264,12 +264,12 @@ class UpkeepTest {
                 .filter(beat -> beat.diskChecked() > 0)
                 .isPresent());
         String image = GuestLog.read(before).diskSha256().orElseThrow();
-        operator.await("/vms/picky/explanation", "death", "none can take it just now");
+        operator.await("/vms/picky/explanation", "death", "no other host can take it right now");
         try {
             operator.out("drain node-3 --deadline 0s");
-            operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; a restart follows");
+            operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; restarts after 'stardust node ready'");
             operator.await("/vms/picky", "state", "stopped");
-            assertTrue(operator.out("explain picky").contains("none can take it just now"), "it still fails over");
+            assertTrue(operator.out("explain picky").contains("no other host can take it right now"), "it still fails over");
 
             cluster.api().post("/nodes/node-2/labels", Map.of("labels", Map.of("ssd", "yes")));
             Path after = cluster.nodes().member("node-2").serialLog("picky");
@@ -377,7 +377,7 @@ class UpkeepTest {
                 .ok();
         Member frozen = cluster.nodes().member("node-3");
         operator.awaitGuarded("web");
-        assertTrue(operator.out("explain pet").contains("no other host starts it: it has no restart policy"));
+        assertTrue(operator.out("explain pet").contains("it does not fail over: it has no restart policy"));
         ProcessHandle guarded = ProcessHandle.of(Long.parseLong(operator.of("web", "workerPid")))
                 .orElseThrow();
         String other = operator.of("pet", "workerPid");
@@ -393,7 +393,7 @@ class UpkeepTest {
                             .toList());
             operator.await("/vms/web", "state", "running");
             assertTrue(operator.out("explain web").contains("its host node-3 died"));
-            operator.type("prune").refused(6, "node-3", "may need any chunk");
+            operator.type("prune").refused(6, "node-3", "garbage collection needs all hosts");
             assertTrue(operator.out("drain node-3").contains("pet stays: host node-3 "));
             operator.out("node ready node-3");
         } finally {
@@ -415,7 +415,7 @@ class UpkeepTest {
                 .path("id")
                 .asText();
         operator.out("deploy --plan " + id);
-        operator.type("deploy --plan " + id).refused(4, "has changed since");
+        operator.type("deploy --plan " + id).refused(4, "is out of date");
         assertEquals(
                 3,
                 Stream.of(1, 2, 3)
@@ -423,15 +423,15 @@ class UpkeepTest {
                         .distinct()
                         .count());
         operator.type("deployment scale shop apps=2")
-                .refused(2, "stardust: vms: there is no entry apps with a count; did you mean app?");
-        operator.type("deployment scale shop app=4").refused(6, "are to be apart");
+                .refused(2, "stardust: vms: cannot scale apps: no entry of that name has a 'count' field; did you mean app?");
+        operator.type("deployment scale shop app=4").refused(6, "must run on separate hosts");
 
         String third = operator.of("app-3", "uptimeMs");
         Cli.Answer bad = operator.with("deploy", file("shop", update, apart + "run_s=1"));
         assertTrue(
                 bad.code() == 6
-                        && bad.err().contains("app-1 is being changed\n")
-                        && bad.err().contains("app-1: it has ended")
+                        && bad.err().contains("updating app-1\n")
+                        && bad.err().contains("app-1: it exited")
                         && bad.err().contains("rolled back: 2 changed VMs"),
                 bad::toString);
         assertEquals("running " + IDLE, operator.of("app-1", "state") + " " + operator.of("app-1", "args"));
@@ -451,15 +451,15 @@ class UpkeepTest {
                 operator.out("deployment history shop")
                         .matches(
                                 "(?s).*\n1 .*by plan " + id
-                                        + "\n2 .*deploy of file.yaml, rolled back to 1: app-.: it has ended.*\n3 .*scale to app=1\n4 .*rollback to 2\n"));
+                                        + "\n2 .*deploy of file.yaml, rolled back to 1: app-.: it exited.*\n3 .*scale to app=1\n4 .*rollback to 2\n"));
         String events = operator.out("events shop");
         assertTrue(
                 events.matches(
                         "(?s).*by plan " + id
-                                + " begins, by .* is done: 3 new.*deploy of file.yaml failed: app-.: it has ended.*rollback to 2 is done.*"),
+                                + " begins, by .* is done: 3 new.*deploy of file.yaml failed: app-.: it exited.*rollback to 2 is done.*"),
                 events);
         operator.out("deployment quota shop --memory 100MiB");
-        operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "over its quota");
+        operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "would exceed its quota");
         operator.type("deployment rm shop").refused(4, "--force");
         operator.out("deployment rm --force shop");
         assertFalse(operator.out("deployment ls").contains("shop"));
@@ -483,7 +483,7 @@ class UpkeepTest {
         String plan = operator.out("rebalance --dry-run");
         assertTrue(
                 plan.matches(
-                        "(?s).*\nbig-. +node-1 +node-2 .* % full, node-2 0 %\nfixed stays: it has 'rebalance: false'\n"),
+                        "(?s).*\nbig-. +node-1 +node-2 .* % of its memory reserved, and node-2 has 0 %\nfixed stays: it has 'rebalance: false'\n"),
                 plan);
         operator.out("rebalance");
         operator.out("node ready node-3");
@@ -497,7 +497,7 @@ class UpkeepTest {
                         .map(vm -> operator.of(vm, "host"))
                         .distinct()
                         .count());
-        assertTrue(operator.out("explain big-1").contains("it was moved from node-1, for balance"));
+        assertTrue(operator.out("explain big-1").contains("it was migrated from node-1, to rebalance the cluster"));
         operator.out("cluster set rebalance off");
         operator.out("deployment rm --force load");
     }

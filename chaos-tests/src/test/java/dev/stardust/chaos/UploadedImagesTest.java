@@ -116,7 +116,7 @@ class UploadedImagesTest {
 
         Answer second =
                 cli.run("image", "import", disk.toString(), "--name", "cut").ok();
-        assertTrue(second.err().contains("cut: the upload goes on at "), second::toString);
+        assertTrue(second.err().contains("cut: resuming the upload at "), second::toString);
         JsonNode image = inspect("cut");
         assertEquals(sha256(disk), image.path("sha256").asText());
         assertEquals("disk.raw", image.path("source").asText());
@@ -140,8 +140,9 @@ class UploadedImagesTest {
         assertEquals(List.of(), uploads());
 
         Path page = somebodys(Files.writeString(folder.resolve("debian.qcow2"), "<!DOCTYPE html><p>Not found"));
-        cli.run("image", "import", page.toString()).refused(REFUSED, page + " is no disk: it seems to be a web page");
-        cli.run("image", "import", raw.toString(), "--name", "piped").refused(CONFLICT, "an image named piped already exists");
+        cli.run("image", "import", page.toString()).refused(REFUSED, page + " is not a disk image: it seems to be a web page");
+        cli.run("image", "import", raw.toString(), "--name", "piped")
+                .refused(CONFLICT, "an image named piped already exists");
     }
 
     @Test

@@ -49,7 +49,7 @@ class DistantImageTest {
     private static final int AT_MIB = 1_000;
 
     private static final int READ_MIB = 16;
-    private static final String WAITING = "waiting for parts of its disk that are on other hosts";
+    private static final String WAITING = "waiting for disk data from other hosts";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     static Path folder;
@@ -146,7 +146,7 @@ class DistantImageTest {
             String listed = cli.run("ps").ok().out();
             assertTrue(listed.matches("(?s).*\nfar +running .*" + WAITING + ".*"), listed);
             LocalCluster.await("the node's log says what is missing", LIMIT_MS, () -> nodeLog()
-                    .contains("does not come: "));
+                    .contains("cannot fetch the missing chunks of disk "));
             assertFalse(reading.isDone(), "the guest was given what is not there");
             signal("CONT");
             assertTrue(reading.get().ok().out().startsWith(hash), reading.get()::toString);

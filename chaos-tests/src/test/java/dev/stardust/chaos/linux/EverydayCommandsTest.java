@@ -49,8 +49,7 @@ class EverydayCommandsTest {
     @Test
     void differencesFromPodmanAreDocumented() throws Exception {
         String guide = Files.readString(Installation.home().resolve("docs/guides/docker.md"));
-        String section =
-                guide.split("\n## Differences\n", 2)[1].split("\n## ", 2)[0];
+        String section = guide.split("\n## Differences\n", 2)[1].split("\n## ", 2)[0];
         List<Row> rows = Row.all();
         assertTrue(rows.size() >= 60, () -> rows.size() + " rows");
         for (Row row : rows) {

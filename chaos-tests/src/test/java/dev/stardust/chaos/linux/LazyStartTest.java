@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
 class LazyStartTest {
-    private static final String WAITING = "waiting for parts of its memory";
+    private static final String WAITING = "waiting for memory pages";
     private static final int LIMIT_MS = PortableNodes.LIMIT_MS;
 
     private final ExecutorService beside = Executors.newCachedThreadPool();
@@ -119,7 +119,7 @@ class LazyStartTest {
                 assertFalse(run.isDone() || reading.isDone());
                 server.letGo();
                 assertEquals(sum, reading.get().ok().out());
-                assertTrue(run.get().err().contains("is still being read"), run.get()::toString);
+                assertTrue(run.get().err().contains("is still loading"), run.get()::toString);
             } else {
                 System.out.println("LazyStartTest: no /dev/userfaultfd here, so memory comes whole first");
                 await("state", "starting");
@@ -188,7 +188,7 @@ class LazyStartTest {
         }
         nodes.start(node);
         await("reason", WAITING);
-        there("snapshot", "create", "lazy").refused(6, "does not come");
+        there("snapshot", "create", "lazy").refused(6, "cannot fetch part of the saved memory");
         int before = GuestLog.read(node.serialLog("lazy")).heartbeats().size();
         there("snapshot", "import", file().toString(), "--name", "rest").ok();
         LocalCluster.await(

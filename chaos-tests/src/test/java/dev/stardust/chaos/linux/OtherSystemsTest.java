@@ -58,7 +58,7 @@ class OtherSystemsTest {
             int port = PortableNodes.freePort();
             Cli.Answer run = cli.run(JvmOptions.ofNative(), "run", out, "-p", port + ":80")
                     .ok();
-            assertTrue(run.out().contains("started from its disks"), run::toString);
+            assertTrue(run.out().contains("booted from its disks"), run::toString);
             cli.run(
                             "exec",
                             "abroad",

@@ -96,10 +96,10 @@ class PortableBundleTest {
         assertTrue(here("bundle", "verify", file, "--signers", key + ".pub")
                 .ok()
                 .out()
-                .contains("whole, signed by alice"));
+                .contains("intact, signed by alice"));
         there("run", Files.createLink(folder.resolve("shop.bin"), Path.of(file)).toString())
                 .refused(2, "ends in .smolmachine");
-        there("run", file, "-v", folder + ":/data").refused(2, "packed without memory");
+        there("run", file, "-v", folder + ":/data").refused(2, "only if it was packed with --disk-only");
         there("run", file, "--trusted-only").refused(REFUSED, "does not trust", "trusted-signers");
         Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"), StandardCopyOption.REPLACE_EXISTING);
         Cli.Answer run =
@@ -161,7 +161,7 @@ class PortableBundleTest {
         there("run", other.toString(), "--password-file", password.toString()).ok();
         assertEquals("goods\n2\n", shellThere("unfit", "cat /root/state; nproc; [ ! -e /run/memory ]"));
         String told = there("ps").ok().out();
-        assertTrue(told.contains("it was started from its disks, without the memory"), told);
+        assertTrue(told.contains("booted from its disks, because the saved memory cannot be restored"), told);
         there("rm", "--force", "unfit").ok();
     }
 
@@ -193,7 +193,7 @@ class PortableBundleTest {
         there("run", file).refused(2, "takes the secrets token", "--secret");
         Path other = Files.writeString(folder.resolve("other"), "of this place\n");
         Cli.Answer run = there("run", file, "--secret", "token=" + other).ok();
-        assertTrue(run.err().contains("nobody signed it"), run.toString());
+        assertTrue(run.err().contains("not signed, so anyone"), run.toString());
         assertEquals(
                 "goods\nof this place\n",
                 shellThere("safe", "cat /root/state /run/secrets/token; [ ! -e /run/memory ]"));

@@ -96,7 +96,7 @@ class PortableFolderTest {
         assertEquals(
                 folder.toString(),
                 pair.vm("shared").path("volumes").path(0).path("folder").asText());
-        pair.cli().run("migrate", "shared", "--to", pair.second().name()).refused(6, "a folder of its host");
+        pair.cli().run("migrate", "shared", "--to", pair.second().name()).refused(6, "mounts a host directory");
 
         // The guest notices neither the node's death nor its restart.
         LocalCluster.killNode(pair.first());
@@ -114,15 +114,15 @@ class PortableFolderTest {
         assertEquals("meanwhile", pair.shell("shared", "cat /ro/mine; echo inside >/root/own"));
 
         String file = host.resolve("shared.smolmachine").toString();
-        pair.cli().run("pack", "shared", "-o", file).refused(6, "packed only once it is stopped");
+        pair.cli().run("pack", "shared", "-o", file).refused(6, "must be stopped before it is packed");
         pair.cli().run("stop", "shared").ok();
-        pair.cli().run("clone", "shared").refused(6, "a folder of its host");
+        pair.cli().run("clone", "shared").refused(6, "mounts a host directory");
         pair.cli().run("pack", "shared", "-o", file).ok();
         pair.remove("shared");
         Cli.Answer run = pair.cli()
                 .run("run", file, "-v", folder.resolve("d") + ":/data")
                 .ok();
-        assertTrue(run.err().contains("it ran with -v FOLDER:/data -v FOLDER:/ro:ro,"), run.toString());
+        assertTrue(run.err().contains("the VM originally ran with -v FOLDER:/data -v FOLDER:/ro:ro;"), run.toString());
         assertEquals("inside\nfile\n", pair.shell("shared", "cat /root/own; ls /data; ls /ro"));
         pair.remove("shared");
         LocalCluster.await("virtiofsd has ended", PortableNodes.LIMIT_MS, () -> !isServed());
@@ -132,7 +132,7 @@ class PortableFolderTest {
     @Test
     void invalidHostDirectoryIsRefusedWithAReason() throws Exception {
         Path file = Files.writeString(host.resolve("file"), "x");
-        pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true").refused(125, "there is no folder");
+        pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true").refused(125, "does not exist: create it first");
         pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is no folder");
         pair.run("--rm", "--host", pair.second().name(), "-v", host + ":/data", "busybox", "true")
                 .refused(125, "is on this machine");

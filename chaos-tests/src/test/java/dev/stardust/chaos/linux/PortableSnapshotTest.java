@@ -74,7 +74,7 @@ class PortableSnapshotTest {
         String said =
                 pair.cli().run("snapshot", "restore", "shop", "shop-1").ok().out();
 
-        assertEquals("shop is as it was at shop-1; how it was before is kept as shop-2\n", said);
+        assertEquals("shop was restored to shop-1; its previous state is saved as shop-2\n", said);
         assertEquals("good\nearly\nshop\n", pair.shell("shop", "cat /root/state /run/memory; hostname"));
         assertTrue(count("shop") >= counted, "it counts on from where it was");
         assertEquals("restored\n", pair.shell("shop", "until grep . /run/hook 2>/dev/null; do sleep 0.1; done"));
@@ -171,7 +171,7 @@ class PortableSnapshotTest {
                 .refused(125, "port " + port, "leads to VM first");
         Cli.Answer taken = pair.cli().run("clone", "first", "--name", "far");
         assertEquals(4, taken.code());
-        assertTrue(taken.err().contains("there is a VM far already"), taken.err());
+        assertTrue(taken.err().contains("a VM named far already exists"), taken.err());
 
         pair.shell("far", "echo not synced >/root/shared");
         pair.cli()
@@ -313,7 +313,7 @@ class PortableSnapshotTest {
         pair.shell("mind", "echo late >/run/memory");
 
         assertEquals(
-                "mind is as it was at mind-1\n",
+                "mind was restored to mind-1\n",
                 cli.run("snapshot", "restore", "--forget", "mind", "mind-1")
                         .ok()
                         .out());
@@ -364,7 +364,7 @@ class PortableSnapshotTest {
                 .run("snapshot", "restore", "--forget", "one", "part")
                 .ok()
                 .out();
-        assertTrue(said.contains("devices cannot go on without the memory"), said);
+        assertTrue(said.contains("the snapshot has device state but no memory"), said);
     }
 
     @Test

@@ -77,7 +77,7 @@ class PortableUpkeepTest {
         operator.type("exec web reboot");
         LocalCluster.await("it has booted again", Operator.LIMIT_MS, () -> operator.get("/events?name=web")
                 .toString()
-                .contains("its guest reboots"));
+                .contains("the guest is rebooting"));
         awaitHealthy();
         assertEquals("x\nx\nx\n 1", operator.shell("web", "cat /lives") + " " + operator.of("web", "restarts"));
         operator.out("rm --force web");
@@ -149,7 +149,7 @@ class PortableUpkeepTest {
         Member to = nodes.member(from.name().equals("node-1") ? "node-2" : "node-1");
 
         String slowly = "migrate cargo --bandwidth 1MiB/s --to " + to.name();
-        assertTrue(operator.type(slowly + " --timeout 2s").err().contains("not done within 2000 ms"));
+        assertTrue(operator.type(slowly + " --timeout 2s").err().contains("timed out after 2000 ms"));
         awaitGone(to);
         FutureTask<Cli.Answer> moving = new FutureTask<>(() -> operator.type(slowly));
         new Thread(moving).start();

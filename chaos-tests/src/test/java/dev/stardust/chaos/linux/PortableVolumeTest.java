@@ -112,7 +112,7 @@ class PortableVolumeTest {
         pair.shell("victim", "echo synced >/data/file; sync /data/file");
         pair.guestProcess("victim").destroyForcibly();
         pair.awaitState("victim", "failed");
-        once("deep:/data:ro", "true").refused(125, "not unmounted");
+        once("deep:/data:ro", "true").refused(125, "not cleanly unmounted");
         String writes = "cat /data/file; dd if=/dev/zero of=/data/unwritten bs=1M count=40 2>/dev/null";
         assertEquals("synced\n", once("deep:/data", writes).ok().out());
         assertEquals("synced\n", once("deep:/data:ro", "cat /data/file").ok().out());
@@ -136,7 +136,7 @@ class PortableVolumeTest {
         cli.run("volume", "resize", "books", "128MiB").refused(6, "can only grow");
         cli.run("volume", "resize", "books", "1GiB").ok();
         assertEquals(
-                "books is as it was at 1; how it was before is kept as books@2\n",
+                "books was reset to 1; its previous contents are saved as books@2\n",
                 cli.run("volume", "reset", "books", "--to", "1").ok().out());
         cli.run("start", "writer").ok();
         assertEquals(
@@ -152,7 +152,7 @@ class PortableVolumeTest {
         assertEquals("imported\n", exportedFact("books", folder));
         Path cut = folder.resolve("books");
         External.run(60, List.of("truncate", "-s", "3M", cut.toString()));
-        cli.fed(cut, "volume", "import", "cut", "-").refused(6, "ends before its file system");
+        cli.fed(cut, "volume", "import", "cut", "-").refused(6, "is truncated (it is shorter than its filesystem)");
         cli.run("volume", "snapshot", "far").ok();
         assertFalse(cli.run("volume", "ls", "--snapshots").ok().out().contains("earlier"));
         cli.run("volume", "rm", "books", "far").ok();

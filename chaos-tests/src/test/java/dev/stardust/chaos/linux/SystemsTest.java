@@ -78,8 +78,7 @@ class SystemsTest {
         "fedora-like, systemctl is-active multi-user.target && test -d /boot/loader",
         "arch-like, systemctl is-active multi-user.target"
     })
-    void systemBootsWithItsOwnInitAndKeepsItsData(String name, String isUp, @TempDir Path folder)
-            throws Exception {
+    void systemBootsWithItsOwnInitAndKeepsItsData(String name, String isUp, @TempDir Path folder) throws Exception {
         bring(name, "--boot");
         boolean seeded = name.equals("cloud");
         if (seeded) {

@@ -42,8 +42,8 @@ class LeaseWatchTest {
         List<String> log = List.of(
                 "10:00 WARN lease hosts/a ended: expired",
                 "10:00 INFO the cluster has ended the lease hosts/a",
-                "10:00 WARN a renewal of hosts/a is not confirmed: timeout",
-                "10:00 WARN ending lease hosts/a failed, looking again: x");
+                "10:00 WARN the renewal of lease hosts/a was not confirmed: timeout",
+                "10:00 WARN cannot expire lease hosts/a, will retry: x");
         assertEquals(log.subList(0, 2), LeaseWatch.ended(log));
         assertEquals(1, LeaseWatch.late(log));
     }

@@ -66,7 +66,7 @@ class GuestOptionsTest {
         }
         CliException alone =
                 assertThrows(CliException.class, () -> ImageOptions.networks(List.of(), List.of("53"), true));
-        assertTrue(alone.getMessage().startsWith("-p: a port of the host and one of the guest"), alone.getMessage());
+        assertTrue(alone.getMessage().startsWith("-p: expected [ADDRESS:]HOST_PORT:GUEST_PORT"), alone.getMessage());
     }
 
     @Test

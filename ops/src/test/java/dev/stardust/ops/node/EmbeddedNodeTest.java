@@ -320,7 +320,7 @@ class EmbeddedNodeTest {
         write(Kind.BOOKINGS.put("busy", new MoveEntry("next", idOf(one), null)));
         String why = refusal(one.ask(Snapshots.RESET, new Snapshots.Reset(false), "vm", "busy"));
         write(Kind.BOOKINGS.delete("busy"));
-        assertTrue(why.contains("is being moved"), why);
+        assertTrue(why.contains("is being migrated"), why);
         assertTrue(Stream.of(await(one.ask(Snapshots.LIST, null)))
                 .noneMatch(snapshot -> snapshot.vm().equals("busy")));
     }

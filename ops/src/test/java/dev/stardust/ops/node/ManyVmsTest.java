@@ -80,7 +80,7 @@ class ManyVmsTest {
             }
             assertEquals(VMS, vms.length);
             assertEquals("vm-0999", vms[VMS - 1].name());
-            assertEquals("it was never started here", vms[VMS - 1].reason());
+            assertEquals("it was never started on this host", vms[VMS - 1].reason());
             long beginNs = System.nanoTime();
             await(node.ask(Vms.LIST, null));
             System.out.printf("listing %d VMs took %.1f ms%n", VMS, (System.nanoTime() - beginNs) / 1e6);
