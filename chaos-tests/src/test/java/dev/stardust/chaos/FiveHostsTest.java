@@ -219,7 +219,8 @@ class FiveHostsTest {
                 .isEmpty());
         assertEquals("stopped", host("h4").path("state").asText());
         String ps = at(1).run("ps").ok().out();
-        assertTrue(ps.matches("(?s).*by-id +unknown +h4 .*the node on host h4 was stopped; its VMs keep running.*"), ps);
+        assertTrue(
+                ps.matches("(?s).*by-id +unknown +h4 .*the node on host h4 was stopped; its VMs keep running.*"), ps);
         at(1).run("stop", "by-id").refused(REFUSED, "h4", "was stopped", "Start that node again");
 
         nodes.start(fourth);

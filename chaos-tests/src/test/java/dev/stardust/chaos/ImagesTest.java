@@ -174,8 +174,7 @@ class ImagesTest {
         Answer asked = cli.run("image", "import", "--boot", "--name", "asked", raw.toString())
                 .ok();
         assertTrue(
-                asked.out().contains("boots with default, agent")
-                        && asked.out().contains("debian-cloud now"),
+                asked.out().contains("boots with default, agent") && asked.out().contains("debian-cloud now"),
                 asked::toString);
         cli.run("image", "import", "--name", "chosen", "--kernel", "debian-cloud", "--init", "/bin/sh", raw.toString())
                 .ok();

@@ -198,7 +198,9 @@ class RegistryTest {
         cli("image", "rm", "team-app-1-2").ok();
         Answer again = cli("run", "team/app:1.2");
         assertTrue(
-                again.err().contains("pulling it as team-app-1-2") && again.err().contains("kernel"), again::toString);
+                again.err().contains("pulling it as team-app-1-2")
+                        && again.err().contains("kernel"),
+                again::toString);
 
         assertPushed(cli("image", "push", "team-app-1-2", "copy:2").ok());
         String log = Files.readString(nodes.members().get(0).data().resolve("node.log"));

@@ -81,7 +81,8 @@ class SecureClusterTest {
             operator.out("run --name gone --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
             operator.out("cluster backup " + folder.resolve("backup"));
             operator.out("rm --force gone");
-            operator.type("cluster backup " + first.data().resolve("id.json")).refused(2, "only a new file or an earlier backup");
+            operator.type("cluster backup " + first.data().resolve("id.json"))
+                    .refused(2, "only a new file or an earlier backup");
             operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data())
                     .refused(4, "runs");
             operator.out("migrate web --to node-3");
@@ -158,7 +159,8 @@ class SecureClusterTest {
             LocalCluster.await("node-2 has ended", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
                     .isEmpty());
             assertEquals(
-                    "hosts using TLS: node-1, node-3\nnode-2 did not respond: start its node, then run" + " 'stardust cluster secure' again\n",
+                    "hosts using TLS: node-1, node-3\nnode-2 did not respond: start its node, then run"
+                            + " 'stardust cluster secure' again\n",
                     last.out("cluster secure"));
             assertTrue(last.out("cluster status").contains("node-2 accepts TLS"));
             nodes.start(second);

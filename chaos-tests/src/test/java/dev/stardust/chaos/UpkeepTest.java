@@ -267,9 +267,14 @@ class UpkeepTest {
         operator.await("/vms/picky/explanation", "death", "no other host can take it right now");
         try {
             operator.out("drain node-3 --deadline 0s");
-            operator.await("/vms/loyal", "reason", "the drain of host node-3 reached its deadline; restarts after 'stardust node ready'");
+            operator.await(
+                    "/vms/loyal",
+                    "reason",
+                    "the drain of host node-3 reached its deadline; restarts after 'stardust node ready'");
             operator.await("/vms/picky", "state", "stopped");
-            assertTrue(operator.out("explain picky").contains("no other host can take it right now"), "it still fails over");
+            assertTrue(
+                    operator.out("explain picky").contains("no other host can take it right now"),
+                    "it still fails over");
 
             cluster.api().post("/nodes/node-2/labels", Map.of("labels", Map.of("ssd", "yes")));
             Path after = cluster.nodes().member("node-2").serialLog("picky");
@@ -423,7 +428,9 @@ class UpkeepTest {
                         .distinct()
                         .count());
         operator.type("deployment scale shop apps=2")
-                .refused(2, "stardust: vms: cannot scale apps: no entry of that name has a 'count' field; did you mean app?");
+                .refused(
+                        2,
+                        "stardust: vms: cannot scale apps: no entry of that name has a 'count' field; did you mean app?");
         operator.type("deployment scale shop app=4").refused(6, "must run on separate hosts");
 
         String third = operator.of("app-3", "uptimeMs");

@@ -140,7 +140,8 @@ class UploadedImagesTest {
         assertEquals(List.of(), uploads());
 
         Path page = somebodys(Files.writeString(folder.resolve("debian.qcow2"), "<!DOCTYPE html><p>Not found"));
-        cli.run("image", "import", page.toString()).refused(REFUSED, page + " is not a disk image: it seems to be a web page");
+        cli.run("image", "import", page.toString())
+                .refused(REFUSED, page + " is not a disk image: it seems to be a web page");
         cli.run("image", "import", raw.toString(), "--name", "piped")
                 .refused(CONFLICT, "an image named piped already exists");
     }

@@ -68,7 +68,8 @@ class PortableDeployTest {
         Answer changed = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n" + vm("late", "96MiB"))
                 .ok();
         assertTrue(
-                changed.err().contains("restarting web (changed: diskSize, memory); it keeps its disk\n"), changed::toString);
+                changed.err().contains("restarting web (changed: diskSize, memory); it keeps its disk\n"),
+                changed::toString);
         assertTrue(changed.err().contains("old is no longer in the file and is left unchanged"), changed::toString);
         pair.awaitReady("web");
         assertEquals(128, pair.vm("web").path("memoryMib").asInt());
@@ -82,7 +83,9 @@ class PortableDeployTest {
 
         Answer fresh = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n", "--prune", "--fresh-disk", "web")
                 .ok();
-        assertTrue(fresh.err().contains("restarting web with a fresh disk; the data on its old disk is lost"), fresh::toString);
+        assertTrue(
+                fresh.err().contains("restarting web with a fresh disk; the data on its old disk is lost"),
+                fresh::toString);
         assertEquals("stopped", pair.vm("old").path("state").asText());
         assertEquals("stopped", pair.vm("late").path("state").asText());
         pair.awaitReady("web");

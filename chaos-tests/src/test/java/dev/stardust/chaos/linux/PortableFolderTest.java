@@ -132,7 +132,8 @@ class PortableFolderTest {
     @Test
     void invalidHostDirectoryIsRefusedWithAReason() throws Exception {
         Path file = Files.writeString(host.resolve("file"), "x");
-        pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true").refused(125, "does not exist: create it first");
+        pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true")
+                .refused(125, "does not exist: create it first");
         pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is no folder");
         pair.run("--rm", "--host", pair.second().name(), "-v", host + ":/data", "busybox", "true")
                 .refused(125, "is on this machine");

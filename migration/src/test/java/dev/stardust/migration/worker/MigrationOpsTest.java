@@ -205,7 +205,9 @@ class MigrationOpsTest {
         guest.ask(MigrationOps.SEND_FINAL, NOTHING);
 
         assertTrue(isHandedOver(target, MigrationOps.RECEIVE_HOLD));
-        until("a flush waits", () -> await(target.machine().status()).reason().contains("its migration to be committed"));
+        until(
+                "a flush waits",
+                () -> await(target.machine().status()).reason().contains("its migration to be committed"));
         assertEquals(Phase.RUNNING, await(target.machine().status()).phase());
         for (int asked = 0; asked < 2; asked++) {
             assertTrue(isHandedOver(guest, MigrationOps.SEND_STOP));
