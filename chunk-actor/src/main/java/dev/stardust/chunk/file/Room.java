@@ -1,52 +1,31 @@
 package dev.stardust.chunk.file;
 
-import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * The free-space reserve for temporary files: stops downloads and conversions before they fill the host's disk. It is
- * larger than the reserve for guest writes, so that temporary files do not block guests.
+ * The free-space reserve for temporary files, under its former name.
+ *
+ * @deprecated kept for compatibility; use {@link FreeSpaceReserve}
  */
+@Deprecated
 public final class Room {
-    private static final long LEFT_BYTES = 256L << 20;
+    private final FreeSpaceReserve reserve;
 
-    /** On a small disk, the reserve is the disk's size divided by this. */
-    private static final int LEFT_SHARE = 16;
-
-    private static final long LOOK_BYTES = 32L << 20;
-
-    private final Path folder;
-    private long unseen;
-
-    /** Creates a monitor for a directory that is about to receive a lot of data. */
     public Room(Path folder) {
-        this.folder = folder;
+        reserve = new FreeSpaceReserve(folder);
     }
 
-    /** Counts written bytes, and calls {@link #require} after every 32 MiB. */
     public void took(long bytes) throws IOException {
-        unseen += bytes;
-        if (unseen > LOOK_BYTES) {
-            unseen = 0;
-            require(folder);
-        }
+        reserve.recordWrite(bytes);
     }
 
-    /**
-     * Returns how many more free bytes are needed to write {@code bytes} into a directory and keep the reserve; 0 if
-     * they fit.
-     */
     public static long missing(Path folder, long bytes) {
-        java.io.File disk = folder.toFile();
-        long left = Math.min(LEFT_BYTES, disk.getTotalSpace() / LEFT_SHARE);
-        return Math.max(0, bytes + left - disk.getUsableSpace());
+        return FreeSpaceReserve.missing(folder, bytes);
     }
 
-    /** Throws {@link DiskFullException} if the directory's file system has less free space than the reserve. */
     public static void require(Path folder) throws IOException {
-        if (missing(folder, 0) > 0) {
-            throw new DiskFullException(folder);
-        }
+        FreeSpaceReserve.require(folder);
     }
 }

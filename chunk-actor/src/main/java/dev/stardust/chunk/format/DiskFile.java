@@ -1,11 +1,11 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.DiskData;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.RawFile;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -139,7 +139,7 @@ public final class DiskFile implements DiskData {
                         "to copy " + path,
                         List.of("cp", "--reflink=auto", "--sparse=always", "--", path.toString(), copy.toString()),
                         stdin -> {},
-                        () -> Room.require(folder));
+                        () -> FreeSpaceReserve.require(folder));
             }
             WideSectors.adapt(copy);
             return new DiskFile(name, RawFile.open(copy), copy, true, container);

@@ -1,10 +1,10 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.FileNode.Kind;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -277,7 +277,7 @@ public final class ExtFiles {
                         0L,
                         (sum, size) ->
                                 sum + Math.min(size, Manifest.MAX_SIZE_BYTES - Math.min(sum, Manifest.MAX_SIZE_BYTES)));
-        if (Room.missing(folder, bytes) > 0) {
+        if (FreeSpaceReserve.missing(folder, bytes) > 0) {
             throw new DiskFullException(folder);
         }
         nodes.forEach((inode, node) -> {

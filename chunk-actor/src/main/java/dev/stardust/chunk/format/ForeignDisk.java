@@ -1,7 +1,7 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -197,7 +197,7 @@ enum ForeignDisk {
                         "4k",
                         raw.toString()),
                 stdin -> {},
-                () -> Room.require(raw.getParent()));
+                () -> FreeSpaceReserve.require(raw.getParent()));
     }
 
     /** Reads up to {@code length} bytes. */

@@ -1,7 +1,7 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -172,7 +172,7 @@ final class WrappedDisk {
         byte[] piece = new byte[PIECE_BYTES];
         long size = 0;
         long written = 0;
-        Room room = new Room(to.getParent());
+        FreeSpaceReserve reserve = new FreeSpaceReserve(to.getParent());
         try (FileChannel out = FileChannel.open(to, StandardOpenOption.WRITE)) {
             int n;
             while ((n = reading(from, () -> in.readNBytes(piece, 0, piece.length))) > 0) {
@@ -181,7 +181,7 @@ final class WrappedDisk {
                     for (ByteBuffer bytes = ByteBuffer.wrap(piece, 0, n); bytes.hasRemaining(); ) {
                         out.write(bytes, size + bytes.position());
                     }
-                    room.took(n);
+                    reserve.recordWrite(n);
                     written += n;
                 }
                 size += n;

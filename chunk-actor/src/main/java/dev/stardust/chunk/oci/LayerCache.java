@@ -1,8 +1,8 @@
 package dev.stardust.chunk.oci;
 
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.protocol.ClusterException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -139,7 +139,7 @@ public final class LayerCache {
 
     /** Returns whether the disk lacks space for this many more bytes. */
     boolean lacks(long bytes) throws IOException {
-        return Room.missing(Files.createDirectories(folder), bytes) > 0;
+        return FreeSpaceReserve.missing(Files.createDirectories(folder), bytes) > 0;
     }
 
     long freeBytes() throws IOException {

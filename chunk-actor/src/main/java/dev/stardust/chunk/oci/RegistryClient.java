@@ -1,10 +1,10 @@
 package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -351,7 +351,7 @@ final class RegistryClient {
         try (InputStream in = http.getInputStream();
                 FileChannel out = FileChannel.open(part, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             out.truncate(from).position(from);
-            copy(in, out, new Room(part.getParent()), blob, from, added);
+            copy(in, out, new FreeSpaceReserve(part.getParent()), blob, from, added);
         } finally {
             http.disconnect();
         }
@@ -361,7 +361,8 @@ final class RegistryClient {
         return String.valueOf(http.getHeaderField("Content-Range")).startsWith("bytes " + from + "-");
     }
 
-    private static void copy(InputStream in, FileChannel out, Room room, Blob blob, long from, LongConsumer added)
+    private static void copy(
+            InputStream in, FileChannel out, FreeSpaceReserve reserve, Blob blob, long from, LongConsumer added)
             throws IOException {
         byte[] piece = new byte[PIECE_BYTES];
         long at = from;
@@ -377,7 +378,7 @@ final class RegistryClient {
             }
             at += n;
             added.accept(n);
-            room.took(n);
+            reserve.recordWrite(n);
             if (Thread.currentThread().isInterrupted()) {
                 throw new InterruptedIOException(
                         "the download was cancelled because another layer could not be fetched");

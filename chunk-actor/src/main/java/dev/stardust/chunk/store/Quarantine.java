@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import dev.stardust.chunk.file.SealedJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,9 +28,7 @@ final class Quarantine {
     Quarantine(Path folder) throws IOException {
         file = folder.resolve("quarantine.json");
         if (Files.exists(file)) {
-            places.addAll(MetadataFormat.load()
-                    .read(file, KIND, VERSION, Places.class)
-                    .records());
+            places.addAll(SealedJson.read(file, KIND, VERSION, Places.class).records());
         }
     }
 
@@ -60,6 +59,6 @@ final class Quarantine {
     }
 
     private void write() throws IOException {
-        MetadataFormat.load().write(file, KIND, VERSION, new Places(List.copyOf(places)));
+        SealedJson.write(file, KIND, VERSION, new Places(List.copyOf(places)));
     }
 }

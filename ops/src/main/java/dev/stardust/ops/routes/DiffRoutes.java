@@ -1,7 +1,6 @@
 package dev.stardust.ops.routes;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles.Stamp;
 import dev.stardust.chunk.manifest.Manifest;
@@ -9,6 +8,7 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
@@ -130,7 +130,9 @@ final class DiffRoutes {
 
     private Map<String, Stamp> files(ChunkId root, RingTier ring, Set<String> notes) throws IOException {
         try (WorkFolder work = WorkFolder.make(settings)) {
-            if (Room.missing(work.path(), ManifestStore.read(root, ring).dataBytes()) > 0) {
+            if (FreeSpaceReserve.missing(
+                            work.path(), ManifestStore.read(root, ring).dataBytes())
+                    > 0) {
                 throw new DiskFullException(work.path());
             }
             Path disk = work.path().resolve("disk");

@@ -1,8 +1,8 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.chunk.file.Room;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.cli.Units;
@@ -233,7 +233,7 @@ final class UploadFolder {
     }
 
     private void requireRoom(long bytes, String file) {
-        long missing = Room.missing(folder, bytes);
+        long missing = FreeSpaceReserve.missing(folder, bytes);
         if (missing > 0) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
