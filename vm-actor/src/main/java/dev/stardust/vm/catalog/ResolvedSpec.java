@@ -1,6 +1,8 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.StartSource.Origin;
+import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
@@ -20,27 +22,31 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * A VM's spec whose names have been looked up: what an image's name means later does not change a VM that is there.
+ * A VM's spec with its image, kernel and snapshot names resolved to content ids. A later change to what a name refers
+ * to therefore does not affect an existing VM.
+ *
+ * <p>{@code base}, {@code memory}, {@code state} and {@code itself} are the stored form of a {@link StartSource} and
+ * its {@link SavedState}. Use those types instead of testing these fields.
  *
  * @param name the VM's name
- * @param memoryMib its RAM
+ * @param memoryMib its RAM in MiB
  * @param cpus its vCPUs
- * @param boot what it starts; not used with a base
- * @param disks its disks in order
- * @param networks its network interfaces in order
- * @param extras its other devices; what is in the CD drive is named by its manifest
- * @param base the base it starts from, or null
- * @param memory id of the base's memory manifest, or null
- * @param state id of the base's state, or null
- * @param strict whether it gets a worker process of its own; a VM with vsock does, since only such a worker may connect
- *     to sockets of the host
- * @param spread group whose VMs are spread over hosts, or null
- * @param hypervisor what runs it; its host has chosen where it is not AUTO
- * @param linux the Linux of the image that it starts, or null for what {@code boot} says
- * @param workload what runs in its guest, or null
- * @param itself true if it goes on as the very VM that was saved, and not as a copy of it; else null
- * @param id 32 hex digits that tell this VM from its copies and from other VMs of the same name; null before the VM is
- *     placed, and for a VM that was created while the cluster had nodes of an older version
+ * @param boot how it boots; not used when it resumes from saved memory
+ * @param disks its disks, in order
+ * @param networks its network interfaces, in order
+ * @param extras its other devices; the disc in the CD drive is named by its manifest
+ * @param base the base, snapshot or cached boot that it resumes from, or null
+ * @param memory the id of the saved memory's manifest, or null
+ * @param state the id of the saved device state, or null
+ * @param strict whether it gets its own worker process; a VM with vsock does, because only such a worker may
+ *     connect to the host's sockets
+ * @param spread the group whose VMs are spread across hosts, or null
+ * @param hypervisor its hypervisor; AUTO lets the host choose
+ * @param linux the Linux kernel and root file system of its image, or null to boot what {@code boot} names
+ * @param workload the main command and the guest settings, or null
+ * @param itself true if it resumes as the same VM that was saved, not as a clone; otherwise null
+ * @param id 32 hex digits that distinguish this VM from its clones and from other VMs of the same name; null before
+ *     the VM is placed, and for a VM that was created while the cluster had nodes of an older version
  */
 public record ResolvedSpec(
         String name,
@@ -60,8 +66,6 @@ public record ResolvedSpec(
         Workload workload,
         Boolean itself,
         String id) {
-    /** Begins what is the base of a VM that was spared its boot; no base of a user is called so. */
-    private static final String BOOT = "boot:";
 
     public ResolvedSpec {
         hypervisor = hypervisor == null ? Hypervisor.AUTO : hypervisor;
@@ -70,7 +74,7 @@ public record ResolvedSpec(
         extras = extras == null ? Extras.NONE : extras;
     }
 
-    /** A spec without an id. */
+    /** Creates a spec without an id. */
     public ResolvedSpec(
             String name,
             int memoryMib,
@@ -108,7 +112,7 @@ public record ResolvedSpec(
                 null);
     }
 
-    /** One that is not itself as it was saved. */
+    /** Creates a spec that resumes as a clone, if it resumes from saved memory at all. */
     public ResolvedSpec(
             String name,
             int memoryMib,
@@ -144,7 +148,7 @@ public record ResolvedSpec(
                 null);
     }
 
-    /** A VM that starts what {@code boot} says, on what its host finds best. */
+    /** Creates a spec that boots what {@code boot} names, on a hypervisor that the host chooses. */
     public ResolvedSpec(
             String name,
             int memoryMib,
@@ -178,14 +182,16 @@ public record ResolvedSpec(
     }
 
     /**
-     * A disk.
+     * One disk of a VM.
      *
-     * @param manifest id of the root chunk of the manifest it starts as, hex
-     * @param readOnly whether the guest may not write
-     * @param limit how much it may read and write
-     * @param image the manifest of its image, where the disk is larger than the image or comes from a snapshot; else null
-     * @param wanted the manifest that it was to start as, where it starts as what a first start had made of that; else null
-     * @param imageUnknown true if {@code image} names a snapshot that an older version restored, and not an image; else null
+     * @param manifest the id of the manifest with its initial content, in hex
+     * @param readOnly whether the guest may only read it
+     * @param limit its I/O rate limits
+     * @param image the manifest of its image, if the disk is larger than the image or comes from a snapshot;
+     *     otherwise null
+     * @param wanted the requested manifest, if the disk starts from a cached boot's copy of it; otherwise null
+     * @param imageUnknown true if {@code image} names a snapshot that an older version restored, and not an image;
+     *     otherwise null
      */
     public record Disk(
             String manifest, boolean readOnly, DiskLimit limit, String image, String wanted, Boolean imageUnknown) {
@@ -193,22 +199,22 @@ public record ResolvedSpec(
             limit = limit == null ? DiskLimit.NONE : limit;
         }
 
-        /** A disk whose image is known. */
+        /** Creates a disk whose image is known. */
         public Disk(String manifest, boolean readOnly, DiskLimit limit, String image, String wanted) {
             this(manifest, readOnly, limit, image, wanted, null);
         }
 
-        /** One that starts as it was to. */
+        /** Creates a disk that does not come from a cached boot. */
         public Disk(String manifest, boolean readOnly, DiskLimit limit, String image) {
             this(manifest, readOnly, limit, image, null);
         }
 
-        /** One as large as its image. */
+        /** Creates a disk that is identical to its image. */
         public Disk(String manifest, boolean readOnly, DiskLimit limit) {
             this(manifest, readOnly, limit, null);
         }
 
-        /** The same with what is in it now. */
+        /** Returns a disk with the same settings and the given content, which also becomes its origin. */
         public Disk now(String content) {
             return new Disk(content, readOnly, limit);
         }
@@ -223,37 +229,37 @@ public record ResolvedSpec(
             return new Disk(other.manifest, readOnly, limit, other.image, null, other.imageUnknown);
         }
 
-        /** The manifest of what it was made of. */
+        /** Returns the manifest that this disk was created from. */
         public String origin() {
             return image == null ? asWanted().manifest : image;
         }
 
-        /** The same as it was asked for. */
+        /** Returns the disk as it was requested, without the effect of a cached boot. */
         Disk asWanted() {
             return wanted == null ? this : new Disk(wanted, readOnly, limit, image, null, imageUnknown);
         }
 
-        /** The same that starts as something that was made of it. */
+        /** Returns this disk starting from a cached boot's copy of it. */
         private Disk startingAs(String other) {
             return other.equals(manifest) ? this : new Disk(other, readOnly, limit, image, manifest, imageUnknown);
         }
     }
 
-    /** Makes manifests of disks that are larger than their image. */
+    /** Creates the manifests of disks that are larger than their image. */
     @FunctionalInterface
     public interface Sizes {
-        /** The manifest of a disk that begins as that one, and is zero behind it; both ids are hex. */
+        /** Returns the manifest of the given disk padded with zeros to {@code sizeBytes}. Both ids are in hex. */
         String larger(String manifest, long sizeBytes);
     }
 
     /**
-     * A network interface.
+     * One network interface of a VM.
      *
-     * @param bridge a bridge of the host, or null to be behind the host's own address
-     * @param mac its address, or null until a host has chosen one
-     * @param limitMbits most megabits a second each way; 0 for no limit
-     * @param ports ports of the host that lead to it
-     * @param address the IPv4 address that a host gave it, else null
+     * @param bridge the host bridge to attach to, or null for NAT
+     * @param mac its MAC address, or null until a host has assigned one
+     * @param limitMbits the bandwidth limit in Mbit/s in each direction; 0 for no limit
+     * @param ports the host ports that are forwarded to it
+     * @param address the IPv4 address that a host assigned, or null
      */
     public record Nic(String bridge, String mac, int mtu, int limitMbits, List<PortForward> ports, String address) {
         public Nic {
@@ -264,24 +270,24 @@ public record ResolvedSpec(
             return new Nic(network.bridge(), network.mac(), network.mtu(), network.limitMbits(), network.ports(), null);
         }
 
-        /** The same as a host made it. */
+        /** Returns this interface with the addresses that a host assigned. */
         public Nic made(GuestNic nic) {
             String given = nic.address() == null ? null : nic.address().split("/", 2)[0];
             return new Nic(bridge, nic.mac(), mtu, limitMbits, ports, given);
         }
 
-        /** One like it of another VM: with an address of its own, and without ports, which this one has. */
+        /** Returns a similar interface for another VM, without this one's addresses and forwarded ports. */
         Nic another() {
             return new Nic(bridge, null, mtu, limitMbits, List.of(), null);
         }
 
-        /** What a host is to make. */
+        /** Returns the request for a host to create this interface. */
         public NicSpec wanted() {
             return new NicSpec(bridge, mac, mtu, ports);
         }
     }
 
-    /** Looks names up in a picture of the cluster. */
+    /** Resolves a spec against a view of the cluster state. */
     public static ResolvedSpec of(VmSpec spec, Picture picture, Sizes sizes) {
         SnapshotEntry snapshot =
                 spec.base() == null ? null : picture.all(Kind.SNAPSHOTS).get(spec.base());
@@ -291,9 +297,9 @@ public record ResolvedSpec(
     }
 
     /**
-     * Looks names up.
+     * Resolves a spec against the given images, bases and kernels.
      *
-     * @throws ClusterException NOT_FOUND that names what is missing and what there is
+     * @throws ClusterException NOT_FOUND with the missing name and the available ones
      */
     public static ResolvedSpec of(
             VmSpec spec, Map<String, ImageEntry> images, Map<String, BaseEntry> bases, Kernels kernels, Sizes sizes) {
@@ -333,16 +339,16 @@ public record ResolvedSpec(
         return copy(boot, disks, otherNetworks, otherExtras, otherHypervisor, linux, workload, id);
     }
 
-    /** The same with other disks, and the Linux and command that go with them. */
+    /** Returns a copy with other disks, and the kernel and workload that belong to them. */
     public ResolvedSpec withSystem(List<Disk> otherDisks, ImageLinux otherLinux, Workload otherWorkload) {
         return copy(boot, otherDisks, networks, extras, hypervisor, otherLinux, otherWorkload, id);
     }
 
     /**
-     * As it was saved at one moment.
+     * Returns the spec of a snapshot of this VM.
      *
-     * @param savedMemory id of the manifest of its memory, null of a VM that was at rest
-     * @param savedState id of its state, likewise
+     * @param savedMemory the id of the saved memory's manifest; null if no memory was saved
+     * @param savedState the id of the saved device state; null if none was saved
      */
     public ResolvedSpec saved(
             List<Disk> savedDisks, List<VolumeMount> savedVolumes, String savedMemory, String savedState) {
@@ -351,16 +357,17 @@ public record ResolvedSpec(
     }
 
     /**
-     * A VM that goes on from this saved one.
+     * Returns the spec of a VM that is restored from this snapshot.
      *
-     * @param snapshot what this is the spec of
-     * @param self whether it is the same VM, and not another
+     * @param snapshot the snapshot's name
+     * @param self true to restore the same VM, false to create a clone
      */
     ResolvedSpec goingOn(String snapshot, String newName, List<Nic> newNetworks, boolean self) {
         List<Disk> begun = self ? disks : disksOfCopy();
-        ResolvedSpec next = memory == null
-                ? starting(newName, begun, newNetworks, null, null, null, null)
-                : starting(newName, begun, newNetworks, snapshot, memory, state, self ? true : null);
+        ResolvedSpec next = SavedState.of(this)
+                .map(saved -> new Restore(saved, self ? Origin.SAME_VM : Origin.OTHER_VM, snapshot))
+                .map(source -> restoring(newName, begun, newNetworks, source))
+                .orElseGet(() -> coldBooting(newName, begun, newNetworks));
         return self
                 ? next
                 : next.withVolumes(extras.volumes().stream()
@@ -374,20 +381,20 @@ public record ResolvedSpec(
     }
 
     /**
-     * The same that goes on where the first start of one like it had come as far as its agent.
+     * Returns a copy that resumes from a cached boot.
      *
-     * @param booted that one, as it was saved then
+     * @param booted the spec that was saved with the cached boot
      */
     public ResolvedSpec booted(String key, ResolvedSpec booted) {
         List<Disk> begun = new ArrayList<>();
         for (Disk disk : disks) {
             begun.add(disk.startingAs(booted.disks().get(begun.size()).manifest()));
         }
-        return starting(name, begun, networks, BOOT + key, booted.memory(), booted.state(), null)
-                .on(booted.hypervisor());
+        Restore source = new Restore(new SavedState(booted.memory(), booted.state()), Origin.CACHED_BOOT, key);
+        return restoring(name, begun, networks, source).on(booted.hypervisor());
     }
 
-    /** Of a saved one only what all that are started alike have: disks, memory and state. */
+    /** Returns the part of this snapshot that a cached boot shares between VMs: disks, memory and device state. */
     public ResolvedSpec bootAlone() {
         return new ResolvedSpec(
                 "boot",
@@ -407,27 +414,27 @@ public record ResolvedSpec(
                 null);
     }
 
-    /** Whether it is a VM like others that was only spared its boot. */
+    /** Returns whether the VM resumes from a cached boot. */
     public boolean isBooted() {
-        return base != null && base.startsWith(BOOT);
+        return StartSource.of(this) instanceof Restore restore && restore.isCachedBoot();
     }
 
-    /** Which boot it was spared. */
+    /** Returns the key of the cached boot. Valid only if {@link #isBooted} is true. */
     public String bootKey() {
-        return base.substring(BOOT.length());
+        return ((Restore) StartSource.of(this)).name();
     }
 
-    /** What was asked for, whatever its start was made faster by. */
+    /** Returns the spec as it was requested, without the effects of a cached boot. */
     public ResolvedSpec asWanted() {
         List<Disk> asked = disks.stream().map(Disk::asWanted).toList();
         return (isBooted()
-                        ? starting(name, asked, networks, null, null, null, null)
+                        ? coldBooting(name, asked, networks)
                         : starting(name, asked, networks, base, memory, state, itself))
                 .withVolumes(
                         extras.volumes().stream().map(VolumeMount::asWanted).toList());
     }
 
-    /** The same with the disks that a VM has which was made of the same. */
+    /** Returns a copy that keeps the cached-boot disks of {@code made} wherever both specs request the same content. */
     public ResolvedSpec onDisksOf(ResolvedSpec made) {
         List<Disk> kept = new ArrayList<>(disks);
         for (int i = 0; i < Math.min(disks.size(), made.disks().size()); i++) {
@@ -439,9 +446,28 @@ public record ResolvedSpec(
         return starting(name, kept, networks, base, memory, state, itself);
     }
 
-    /** The same that boots from its disks: saved memory fits only what they were at its moment. */
+    /**
+     * Returns a copy that boots from its disks. Saved memory is valid only for the disks as they were when it was
+     * saved.
+     */
     public ResolvedSpec booting() {
-        return base == null ? this : starting(name, disks, networks, null, null, null, null);
+        return StartSource.of(this).isColdBoot() ? this : coldBooting(name, disks, networks);
+    }
+
+    private ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
+        return starting(newName, newDisks, newNetworks, null, null, null, null);
+    }
+
+    private ResolvedSpec restoring(String newName, List<Disk> newDisks, List<Nic> newNetworks, Restore source) {
+        SavedState saved = source.saved();
+        return starting(
+                newName,
+                newDisks,
+                newNetworks,
+                source.storedBase(),
+                saved.memory(),
+                saved.deviceState(),
+                source.storedItself());
     }
 
     private ResolvedSpec starting(
@@ -472,84 +498,84 @@ public record ResolvedSpec(
                 id);
     }
 
-    /** The same that starts that. */
+    /** Returns a copy with other boot settings. */
     public ResolvedSpec withBoot(Boot other) {
         return copy(other, disks, networks, extras, hypervisor, linux, workload, id);
     }
 
-    /** The same with networks as a host has made them, addresses and all. */
+    /** Returns a copy with the network interfaces and addresses that a host assigned. */
     public ResolvedSpec withNetworks(List<Nic> made) {
         return with(made, extras, hypervisor);
     }
 
-    /** The same with these volumes. */
+    /** Returns a copy with these volumes. */
     public ResolvedSpec withVolumes(List<VolumeMount> volumes) {
         return with(networks, extras.withVolumes(volumes), hypervisor);
     }
 
-    /** What it takes of a host's memory on that hypervisor: its guest's RAM and what runs it. */
+    /** Returns the host memory in MiB that the VM needs on that hypervisor: guest RAM plus overhead. */
     public int costMib(Hypervisor on) {
-        // Whether its host has NAT by passt, which takes one, is not known here.
+        // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
         boolean passt =
                 on == Hypervisor.KVM && linux != null && networks.stream().anyMatch(nic -> nic.bridge() == null);
         boolean ownWorker = strict || passt || extras.mounts();
         return memoryMib + Overhead.mib(on, memoryMib, ownWorker);
     }
 
-    /** What its guest is called. */
+    /** Returns the guest's host name. */
     public String hostName() {
         String asked = workload == null ? null : workload.guest().hostname();
         return asked == null ? name : asked;
     }
 
-    /** How long the command in its guest may take to end, in seconds. */
+    /** Returns the grace period in seconds for the main command to exit. */
     public int patienceS() {
         return workload == null ? 0 : workload.guest().patienceS();
     }
 
-    /** The hypervisor that its host must have, by its label; empty if any will do. */
+    /** Returns the label of the hypervisor that the host must have, or an empty string if any will do. */
     public String needs() {
         return hypervisor == Hypervisor.AUTO ? "" : hypervisor.label();
     }
 
-    /** Whether its guest is the built-in test guest for sure, which has no agent. */
+    /** Returns whether the guest is known to be the built-in test guest, which has no guest agent. */
     public boolean isTestGuest() {
-        return base == null && linux == null && boot.kernel() == null && extras.cd() == null;
+        return StartSource.of(this).isColdBoot() && linux == null && boot.kernel() == null && extras.cd() == null;
     }
 
-    /** The same on that hypervisor. */
+    /** Returns a copy that runs on that hypervisor. */
     public ResolvedSpec on(Hypervisor chosen) {
         return with(networks, extras, chosen);
     }
 
     /**
-     * Refuses what needs the state of a VM where that cannot be saved, before anything is begun.
+     * Checks that the VM's memory and device state can be saved.
      *
-     * @throws ClusterException REFUSED that says why
+     * @throws ClusterException REFUSED with the reason
      */
     public void requireSavable() {
         SaveRestrictions.requireSavable(this);
     }
 
     /**
-     * Refuses what no other host has.
+     * Checks that the VM mounts no host directories, which no other host would have.
      *
-     * @throws ClusterException REFUSED that says what
+     * @throws ClusterException REFUSED with the reason
      */
     public void requireNoFolders() {
         SaveRestrictions.requireNoFolders(this);
     }
 
     /**
-     * Refuses what cannot be a base.
+     * Checks that the VM can be saved as a base.
      *
-     * @throws ClusterException REFUSED that says why
+     * @throws ClusterException REFUSED with the reason
      */
     public void requireMovable() {
         SaveRestrictions.requireMovable(this);
     }
 
-    /** The same with these folders of its host. */
+    /** Returns a copy with these host directories. */
     public ResolvedSpec withFolders(List<FolderMount> folders) {
         return with(networks, new Extras(extras.devices(), extras.volumes(), folders), hypervisor);
     }
@@ -576,12 +602,12 @@ public record ResolvedSpec(
                 .withId(vm.id);
     }
 
-    /** The same by another name. */
+    /** Returns a copy with another name. */
     public ResolvedSpec named(String other) {
         return starting(other, disks, networks, base, memory, state, itself);
     }
 
-    /** The ports of the host that lead to it. */
+    /** Returns the host ports that are forwarded to the VM. */
     public List<PortForward> hostPorts() {
         return networks.stream().flatMap(nic -> nic.ports().stream()).toList();
     }
