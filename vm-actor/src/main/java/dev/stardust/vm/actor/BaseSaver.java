@@ -1,17 +1,13 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Keeping;
-import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.RemoteMachine;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /**
  * Snapshotter: saves a VM's memory, device state and disks to the chunk store. Snapshots, bases and cached boots all
@@ -31,15 +27,6 @@ public interface BaseSaver {
             implements ClusterMessage {
         static Saved failed(String error) {
             return new Saved(null, null, 0, 0, error);
-        }
-
-        /** Returns the manifests of the disks, then those of the volumes. A read-only volume has null. */
-        List<ChunkId> roots() {
-            Stream<String> disks = spec.disks().stream().map(ResolvedSpec.Disk::manifest);
-            Stream<String> volumes = spec.extras().volumes().stream().map(VolumeMount::content);
-            return Stream.concat(disks, volumes)
-                    .map(id -> id == null ? null : ChunkId.ofHex(id))
-                    .toList();
         }
     }
 

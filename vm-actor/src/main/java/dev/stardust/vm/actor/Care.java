@@ -30,7 +30,10 @@ public interface Care {
         return CompletableFuture.completedStage(null);
     }
 
-    /** Returns the spec that a VM which is about to boot gets in place of its own, if its deployment has a newer one. Never fails. */
+    /**
+     * Returns the spec that a VM which is about to boot gets in place of its own, if its deployment has a newer one.
+     * Never fails.
+     */
     default CompletionStage<Optional<ResolvedSpec>> newerSpec(VmRecord vm) {
         return CompletableFuture.completedStage(Optional.empty());
     }

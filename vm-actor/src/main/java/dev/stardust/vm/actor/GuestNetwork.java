@@ -1,63 +1,11 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.device.Nic;
-import java.util.ArrayList;
-import java.util.HexFormat;
-import java.util.Iterator;
-import java.util.List;
+import dev.stardust.vm.guest.GuestAddresses;
 
 /**
- * The MAC addresses and the IP configuration that a host has assigned to a guest's network interfaces.
- *
- * @param macs the MAC addresses, in interface order
- * @param address the IP configuration of the first interface, in the guest agent's format; null if the guest keeps
- *     its IP addresses
+ * The addresses that a host has assigned to a guest. This type exists because the signature of {@link VmHost#network}
+ * names it.
  */
-record GuestNetwork(List<String> macs, String address) {
-    private static final int MAC_DIGITS = 12;
-
-    /** For a guest that shares no network with other VMs. */
-    static final GuestNetwork NONE = new GuestNetwork(List.of(), null);
-
-    GuestNetwork {
-        macs = List.copyOf(macs);
-    }
-
-    /** The MAC address of an interface on QEMU's user network. It follows from the VM's id, so it is the same on every host. */
-    static String userMac(ResolvedSpec spec, int index) {
-        ResolvedSpec.Nic nic = spec.networks().get(index);
-        if (nic.mac() != null || spec.id() == null) {
-            return Nic.madeUp(index, nic.mac(), nic.mtu(), List.of()).mac();
-        }
-        byte[] mac = HexFormat.of().parseHex(Sha256.of(spec.id() + "/" + index), 0, MAC_DIGITS);
-        mac[0] = 2; // Unicast, locally administered.
-        return HexFormat.ofDelimiter(":").formatHex(mac);
-    }
-
-    /** The leading MAC addresses that are on QEMU's user network, where a copy keeps its IP address. */
-    List<String> userMacs() {
-        return address == null ? macs : macs.subList(0, address.equals(LinuxWords.QEMU_ADDRESS) ? 1 : 0);
-    }
-
-    /** Adds the NAT interfaces of a VM on QEMU. QEMU provides these itself, so the host knows only the bridged ones. */
-    GuestNetwork withUserNetworks(ResolvedSpec spec) {
-        if (spec.id() == null && macs.isEmpty()) {
-            return this;
-        }
-        List<String> all = new ArrayList<>();
-        Iterator<String> bridged = macs.iterator();
-        for (ResolvedSpec.Nic nic : spec.networks()) {
-            if (nic.bridge() == null) {
-                all.add(userMac(spec, all.size()));
-            } else if (bridged.hasNext()) {
-                all.add(bridged.next());
-            } else {
-                break;
-            }
-        }
-        boolean natFirst = !macs.isEmpty() && spec.networks().get(0).bridge() == null;
-        return new GuestNetwork(all, natFirst ? LinuxWords.QEMU_ADDRESS : address);
-    }
+record GuestNetwork(GuestAddresses addresses) {
+    static final GuestNetwork NONE = new GuestNetwork(GuestAddresses.NONE);
 }

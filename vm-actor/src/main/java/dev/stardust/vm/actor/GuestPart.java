@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.vm.guest.ExecEvent;
 
 /**
  * The response to a client that runs a command in a guest: a piece of output, or the command's status.
@@ -20,24 +21,25 @@ public record GuestPart(
         implements ClusterMessage {
     private static final byte[] NOTHING = {};
 
-    static GuestPart output(byte[] data, boolean errors, boolean more) {
-        return new GuestPart(data, errors, 0, true, false, 0, "", more);
+    static GuestPart of(ExecEvent event) {
+        if (event instanceof ExecEvent.Output output) {
+            return new GuestPart(output.data(), output.stderr(), 0, true, false, 0, "", output.more());
+        }
+        if (event instanceof ExecEvent.Idle idle) {
+            return new GuestPart(NOTHING, false, 0, idle.started(), false, 0, "", false);
+        }
+        if (event instanceof ExecEvent.Accepted accepted) {
+            return new GuestPart(NOTHING, false, accepted.bytes(), true, false, 0, "", false);
+        }
+        if (event instanceof ExecEvent.Exited exited) {
+            return new GuestPart(NOTHING, false, 0, true, true, exited.code(), "", false);
+        }
+        ExecEvent.Failed failed = (ExecEvent.Failed) event;
+        return new GuestPart(NOTHING, false, 0, false, true, failed.code(), failed.error(), false);
     }
 
-    static GuestPart nothing(boolean started) {
-        return new GuestPart(NOTHING, false, 0, started, false, 0, "", false);
-    }
-
-    static GuestPart taken(int bytes) {
-        return new GuestPart(NOTHING, false, bytes, true, false, 0, "", false);
-    }
-
-    static GuestPart ended(int code) {
-        return new GuestPart(NOTHING, false, 0, true, true, code, "", false);
-    }
-
-    static GuestPart failed(int code, String error) {
-        return new GuestPart(NOTHING, false, 0, false, true, code, error, false);
+    static GuestPart failed(String error) {
+        return of(new ExecEvent.Failed(error));
     }
 
     /** Returns this part with different data. */

@@ -97,7 +97,7 @@ final class GuestRequestHandler {
     private void beginInGuest(GuestRequest.BeginInGuest m) {
         String none = m.order().expected() && !vms.containsKey(m.vm()) ? "" : whyUnreachable(m.vm());
         if (!none.isEmpty()) {
-            m.replyTo().tell(GuestPart.failed(AgentSupervisor.NOT_STARTED_CODE, none));
+            m.replyTo().tell(GuestPart.failed(none));
             return;
         }
         HostActor.HostedVm kept = vms.get(m.vm());
@@ -105,32 +105,28 @@ final class GuestRequestHandler {
                 ? m.order()
                 : m.order().withEnvironmentOf(kept.record().spec().workload());
         m.replyTo()
-                .tell(guests.sessions()
-                        .begin(m.vm(), m.session(), order, order.expected() ? WORKLOAD_MS : agentMs(m.vm())));
+                .tell(guests.openSession(m.vm(), m.session(), order, order.expected() ? WORKLOAD_MS : agentMs(m.vm())));
     }
 
     private void atGuest(GuestRequest.AtGuest m) {
         CompletionStage<GuestPart> part = m.input() == null
-                ? guests.sessions().fetch(m.vm(), m.session())
-                : guests.sessions().put(m.vm(), m.session(), m.input());
-        part.whenComplete((got, failure) -> m.replyTo()
-                .tell(
-                        failure == null
-                                ? got
-                                : GuestPart.failed(AgentSupervisor.NOT_STARTED_CODE, Causes.text(failure))));
+                ? guests.fetchOutput(m.vm(), m.session())
+                : guests.sendInput(m.vm(), m.session(), m.input());
+        part.whenComplete(
+                (got, failure) -> m.replyTo().tell(failure == null ? got : GuestPart.failed(Causes.text(failure))));
     }
 
     private void beginCopy(GuestRequest.BeginCopy m) {
         String none = whyUnreachable(m.vm());
         if (none.isEmpty()) {
-            guests.copies().begin(m.vm(), m.copy(), m.order(), agentMs(m.vm())).thenAccept(m.replyTo()::tell);
+            guests.beginCopy(m.vm(), m.copy(), m.order(), agentMs(m.vm())).thenAccept(m.replyTo()::tell);
         } else {
             m.replyTo().tell(CopyPart.failed(none));
         }
     }
 
     private void atCopy(GuestRequest.AtCopy m) {
-        guests.copies().step(m.vm(), m.copy(), m.step()).thenAccept(m.replyTo()::tell);
+        guests.continueCopy(m.vm(), m.copy(), m.step()).thenAccept(m.replyTo()::tell);
     }
 
     private void reportDevices(GuestRequest.LookAtDevices m) {

@@ -1,5 +1,8 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.guest.GuestAgents;
+import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.spec.Hypervisor;
 import java.time.Duration;
 import java.util.HashMap;
@@ -55,8 +58,8 @@ final class GuestTracker {
         this.vms = vms;
         guests.agents().setListener(new GuestAgents.Listener() {
             @Override
-            public void statusChanged(String vm, GuestView view) {
-                self.tell(new StatusChanged(vm, view));
+            public void statusChanged(String vm, GuestStatus status) {
+                self.tell(new StatusChanged(vm, new GuestView(status.ready(), status.health())));
             }
 
             @Override
@@ -73,7 +76,7 @@ final class GuestTracker {
         } else if (news instanceof CommandEnded ended) {
             VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
             commandEnds.put(ended.vm(), event);
-            guests.sessions().exitDelivered(ended.vm()).thenRun(() -> self.tell(new ExitDelivered(ended.vm(), event)));
+            guests.exitDelivered(ended.vm()).thenRun(() -> self.tell(new ExitDelivered(ended.vm(), event)));
         } else if (news instanceof ExitDelivered seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
                 vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
@@ -106,7 +109,8 @@ final class GuestTracker {
         String vm = view.name();
         if (HostActor.isExecutingHere(view)) {
             boolean qemu = view.hypervisor().startsWith(Hypervisor.QEMU.label());
-            GuestNetwork network = qemu ? host.network(vm).withUserNetworks(record.spec()) : host.network(vm);
+            GuestAddresses assigned = host.network(vm).addresses();
+            GuestAddresses network = qemu ? assigned.withUserNetworks(record.spec()) : assigned;
             guests.agents().vmRunning(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), network);
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {

@@ -1,23 +1,22 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.guest.ExecInput;
+import dev.stardust.vm.guest.GuestAgents;
+import dev.stardust.vm.guest.GuestCopies;
+import dev.stardust.vm.guest.GuestServices;
+import dev.stardust.vm.guest.GuestSessions;
 import java.nio.file.Path;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Guest services: owns a host's guest agent connections, exec sessions and file copies, and the threads that they run
- * on. One thread makes all decisions, and a pool does the blocking I/O.
+ * Guest services of a host: guest agent connections, exec sessions and file copies. It translates between the cluster's
+ * messages and {@link GuestServices}, which does the work.
  */
 public final class GuestWork implements AutoCloseable {
-    private final ScheduledThreadPoolExecutor loop;
-    private final ExecutorService threads;
-    private final GuestAgents agents;
-    private final GuestSessions sessions;
-    private final GuestCopies copies;
+    private final GuestServices services;
 
     /**
      * Creates the services.
@@ -30,37 +29,66 @@ public final class GuestWork implements AutoCloseable {
     }
 
     GuestWork(Path data, SavedBoots boots, LongSupplier clockMs) {
-        loop = new ScheduledThreadPoolExecutor(1, task -> daemon(task, "guests"));
-        loop.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
-        threads = Executors.newCachedThreadPool(task -> daemon(task, "guests-io"));
-        agents = new GuestAgents(DataLayout.vms(data), boots, loop, threads, clockMs);
-        sessions = new GuestSessions(agents, loop, clockMs);
-        copies = new GuestCopies(DataLayout.copies(data), agents, threads, clockMs);
-    }
-
-    private static Thread daemon(Runnable task, String name) {
-        Thread thread = new Thread(task, name);
-        thread.setDaemon(true);
-        return thread;
+        services = new GuestServices(data, vm -> boots.agentResponded(vm), clockMs);
     }
 
     GuestAgents agents() {
-        return agents;
+        return services.agents();
     }
 
-    GuestSessions sessions() {
-        return sessions;
+    /** See {@link GuestSessions#exitDelivered}. */
+    CompletionStage<Void> exitDelivered(String vm) {
+        return services.sessions().exitDelivered(vm);
     }
 
-    GuestCopies copies() {
-        return copies;
+    GuestPart openSession(String vm, String id, GuestOrder order, long waitMs) {
+        GuestSessions sessions = services.sessions();
+        return GuestPart.of(
+                order.attachesToMainCommand()
+                        ? sessions.attach(vm, id, waitMs)
+                        : sessions.exec(vm, id, order::toCommand, waitMs));
+    }
+
+    CompletionStage<GuestPart> sendInput(String vm, String id, GuestInput input) {
+        GuestSessions sessions = services.sessions();
+        ExecInput exec = new ExecInput(input.bytes(), input.end(), input.signal(), input.columns(), input.rows());
+        return (input.leave() ? sessions.leave(vm, id) : sessions.put(vm, id, exec)).thenApply(GuestPart::of);
+    }
+
+    CompletionStage<GuestPart> fetchOutput(String vm, String id) {
+        return services.sessions().fetch(vm, id).thenApply(GuestPart::of);
+    }
+
+    CompletionStage<CopyPart> beginCopy(String vm, String id, CopyOrder order, long waitMs) {
+        GuestCopies.Request request = new GuestCopies.Request(
+                order.toGuest(), order.path(), order.source(), order.sizeBytes(), order.mode(), order.modifiedMs());
+        return orFailed(services.copies().begin(vm, id, request, waitMs).thenApply(CopyPart::at));
+    }
+
+    CompletionStage<CopyPart> continueCopy(String vm, String id, CopyStep step) {
+        GuestCopies copies = services.copies();
+        CompletionStage<CopyPart> part =
+                switch (step.what()) {
+                    case PUT -> copies.put(vm, id, step.offset(), step.data()).thenApply(CopyPart::at);
+                    case FINISH ->
+                        copies.finish(vm, id)
+                                .thenApply(file -> file.map(done -> CopyPart.done(done.sizeBytes(), done.mode()))
+                                        .orElse(CopyPart.at(0)));
+                    case GET ->
+                        copies.get(vm, id, step.offset())
+                                .thenApply(read ->
+                                        new CopyPart(read.data(), read.offset(), read.sizeBytes(), 0, false, ""));
+                    case LEAVE -> copies.leave(vm, id).thenApply(closed -> CopyPart.at(0));
+                };
+        return orFailed(part);
+    }
+
+    private static CompletionStage<CopyPart> orFailed(CompletionStage<CopyPart> part) {
+        return part.exceptionally(failure -> CopyPart.failed(Causes.text(failure)));
     }
 
     @Override
     public void close() {
-        sessions.close();
-        agents.close();
-        loop.shutdown();
-        threads.shutdown();
+        services.close();
     }
 }

@@ -1,7 +1,6 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.Machine;
@@ -181,6 +180,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final NavigableMap<String, HostedVm> vms = new TreeMap<>();
     private final GuestRequestHandler guestRequests;
     private final VolumeLocks volumes;
+    private final SnapshotRequestHandler snapshotRequests;
     private final GuestTracker guestTracker;
     private boolean ready;
 
@@ -200,6 +200,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.snapshots = bases;
         this.machines = machines;
         volumes = new VolumeLocks(host, bases, vms);
+        snapshotRequests = new SnapshotRequestHandler(bases, volumes, guests.agents());
         guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
         guestTracker =
                 new GuestTracker(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
@@ -233,7 +234,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(Describe.class, this::onDescribe)
                 .onMessage(GuestRequest.class, this::onGuestRequest)
                 .onMessage(GuestTracker.Event.class, m -> handled(() -> guestTracker.handle(m)))
-                .onMessage(SaveBase.class, this::onSaveBase)
+                .onMessage(
+                        SaveBase.class,
+                        m -> handled(() -> snapshotRequests.handle(m, vms.get(m.vm()), running(m.vm()))))
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(TakeUp.class, this::onTakeUp)
@@ -428,46 +431,6 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** Returns whether the VM's guest is executing on this host. */
     static boolean isExecutingHere(VmView view) {
         return view.in(VmState.RUNNING, VmState.OUTGOING, VmState.STOPPING);
-    }
-
-    private Behavior<Command> onSaveBase(SaveBase m) {
-        HostedVm kept = vms.get(m.vm());
-        Optional<RemoteMachine> machine = running(m.vm());
-        boolean rests = kept != null && kept.view().in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
-        if (machine.isEmpty() && !(rests && m.when().isEmpty())) {
-            String is =
-                    kept == null ? "is not on this host" : "is " + kept.view().state();
-            m.replyTo().tell(BaseSaver.Saved.failed("cannot take a snapshot of VM " + m.vm() + ": it " + is));
-            return this;
-        }
-        try {
-            if (machine.isPresent()) {
-                kept.record().spec().requireSavable();
-            }
-
-        } catch (ClusterException e) {
-            m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
-            return this;
-        }
-        String used = volumes.conflict(
-                m.vm(),
-                kept.record().spec().extras().volumes().stream()
-                        .filter(volume -> !volume.readOnly())
-                        .toList());
-        if (!used.isEmpty()) {
-            m.replyTo().tell(BaseSaver.Saved.failed(used));
-            return this;
-        }
-        CompletionStage<BaseSaver.Saved> saved = machine.isEmpty()
-                ? snapshots.saveDisks(kept.record(), m.how())
-                : snapshots.save(
-                        kept.record(),
-                        machine.get(),
-                        SnapshotHooks.of(m, kept.record().spec(), guests.agents()),
-                        m.how());
-        saved.whenComplete((done, failure) ->
-                m.replyTo().tell(failure == null ? done : BaseSaver.Saved.failed(Causes.text(failure))));
-        return this;
     }
 
     private Behavior<Command> onTakeUp(TakeUp m) {

@@ -1,27 +1,20 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.boot.BootException;
-import dev.stardust.hypervisor.boot.BootSpec;
-import dev.stardust.hypervisor.boot.KernelKind;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.KvmSupport;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
-import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.start.HypervisorChoice;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * The hypervisors that are available on this host. Also chooses one for a VM that does not request a specific
- * hypervisor.
+ * The hypervisors that are available on this host.
  *
  * @param kvm which guests the host's KVM can run
  * @param qemu whether QEMU is available, and with which accelerator
@@ -70,69 +63,14 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
     }
 
     /**
-     * Chooses the hypervisor for a VM on this host.
-     *
-     * @throws IllegalStateException with advice for the user if none can run the VM
-     */
-    Hypervisor choose(ResolvedSpec spec) {
-        Hypervisor chosen = spec.hypervisor();
-        if (chosen == Hypervisor.AUTO) {
-            boolean best = isLinux(spec) ? kvm.linux() : kvm.usable();
-            chosen = best || !qemu.usable() ? Hypervisor.KVM : Hypervisor.QEMU;
-        }
-        if (chosen == Hypervisor.KVM && !kvm.usable()) {
-            throw new IllegalStateException("cannot run VM " + spec.name() + ": KVM is not usable on this host: "
-                    + kvm.why() + (qemu.usable() ? "" : "; QEMU is not usable either: " + qemu.why()));
-        }
-        if (chosen == Hypervisor.QEMU && !qemu.usable()) {
-            throw new IllegalStateException("cannot run VM " + spec.name()
-                    + ": it requires QEMU, which is not usable on this host: " + qemu.why());
-        }
-        return chosen;
-    }
-
-    /**
-     * Returns the label of the VM's hypervisor on this host, such as "kvm" or "qemu/tcg", or an empty string if none
-     * can run it.
-     */
-    String describe(ResolvedSpec spec) {
-        try {
-            return choose(spec) == Hypervisor.KVM
-                    ? "kvm"
-                    : "qemu/" + qemu.accelerator().name().toLowerCase(Locale.ROOT);
-        } catch (IllegalStateException e) {
-            return "";
-        }
-    }
-
-    /** Returns whether the guest may be Linux, which needs more KVM features than small kernels do. */
-    private static boolean isLinux(ResolvedSpec spec) {
-        if (spec.linux() != null || spec.extras().cd() != null) {
-            return true;
-        }
-        Boot boot = spec.boot();
-        if (boot.kernel() == null || boot.protocol() == BootSpec.Protocol.LINUX) {
-            return boot.kernel() != null;
-        }
-        return StoredBootFile.named(boot.kernel())
-                .map(StoredBootFile::linux)
-                .orElseGet(() -> isLinux(Path.of(boot.kernel())));
-    }
-
-    /**
      * Returns whether a file is a Linux kernel. For a file that is no kernel at all it returns false, and the start
      * reports the error.
      */
     public static boolean isLinux(Path kernel) {
-        try {
-            return KernelKind.of(kernel).stream().anyMatch(kind -> kind.startsWith("Linux"));
-        } catch (BootException e) {
-            return false;
-        }
+        return HypervisorChoice.isLinux(kernel);
     }
 
-    /** Returns whether the VM runs in software emulation (QEMU with TCG) on this host. */
-    boolean emulates(ResolvedSpec spec) {
-        return choose(spec) == Hypervisor.QEMU && qemu().accelerator() == Accelerator.TCG;
+    HypervisorChoice choice() {
+        return new HypervisorChoice(kvm, qemu);
     }
 }

@@ -160,7 +160,9 @@ public final class Inventory {
         return new Change<>(when, then, null);
     }
 
-    /** With the disks of an old entry, the next boot would try to shrink a disk, and the next deploy could discard one. */
+    /**
+     * With the disks of an old entry, the next boot would try to shrink a disk, and the next deploy could discard one.
+     */
     private static void adoptDisks(VmRecord record, Picture picture, List<Compare> when, List<Op> then) {
         picture.find(Kind.VMS, record.name()).ifPresent(entry -> {
             VmEntry adopted = entry.adoptingDisksOf(record.spec());

@@ -1,48 +1,15 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.arrival.ArrivingFile;
-import dev.stardust.chunk.arrival.MemoryArrival;
-import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
-import dev.stardust.vm.worker.ArrivingRam;
+import dev.stardust.vm.start.LazyMemoryLoader;
 import dev.stardust.vm.worker.Workers;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Lazy loading of saved memory: lets restored VMs run while their memory is still being fetched from other hosts.
- * Thread-safe.
+ * {@link LazyMemoryLoader} does the work. Thread-safe.
  */
 public final class LazyMemories implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(LazyMemories.class);
-
-    /** The status that {@code ps} shows. */
-    private static final String WAITING = "waiting for memory pages from other hosts";
-
-    /**
-     * Each lazily loading VM needs its own worker. Beyond this number, VMs start sooner if they wait for the whole
-     * memory.
-     */
-    private static final int MAX_READERS = 4;
-
-    /** A VM that has its own worker anyway benefits from lazy loading at a size that is smaller by this factor. */
-    private static final int ALONE_DIVISOR = 8;
-
-    private final RingTier chunks;
-    private final FirstReads firstReads;
-    private final Workers workers;
-    private final long leastBytes;
-
-    /** Keyed by the path of the complete memory file. */
-    private final Map<Path, MemoryArrival> arrivals = new ConcurrentHashMap<>();
+    private final LazyMemoryLoader loader;
 
     /**
      * Creates the loader.
@@ -50,119 +17,15 @@ public final class LazyMemories implements AutoCloseable {
      * @param leastBytes a saved memory with fewer non-zero bytes is fetched completely before the VM starts
      */
     public LazyMemories(RingTier chunks, FirstReads firstReads, Workers workers, long leastBytes) {
-        this.chunks = chunks;
-        this.firstReads = firstReads;
-        this.workers = workers;
-        this.leastBytes = leastBytes;
+        loader = new LazyMemoryLoader(chunks, firstReads.lists(), workers, leastBytes);
     }
 
-    /** Returns a loader that never loads lazily. */
-    static LazyMemories none(RingTier chunks) {
-        return new LazyMemories(chunks, null, null, Long.MAX_VALUE);
-    }
-
-    static Path arriving(Path whole) {
-        return Path.of(whole + ArrivingFile.END);
-    }
-
-    /**
-     * Starts lazy loading into {@link #arriving} for the VM in directory {@code vm}. Returns false if that is
-     * impossible or not worthwhile.
-     *
-     * @param alone whether the VM has its own worker anyway
-     * @throws TooManyReadersException if too many VMs are already loading this memory lazily
-     */
-    boolean begin(ChunkId root, Path whole, Path vm, boolean alone) throws IOException {
-        Manifest manifest = ManifestStore.read(root, chunks);
-        if (manifest.dataBytes() < leastBytes / (alone ? ALONE_DIVISOR : 1) || !ArrivingRam.isPossible()) {
-            return false;
-        }
-        for (ChunkId id : ArrivingFile.firstChunks(manifest)) {
-            chunks.fetch(id); // Fetched outside the lock.
-        }
-        synchronized (this) {
-            MemoryArrival arrival = inProgress(whole);
-            if (Files.exists(whole)) {
-                return false;
-            }
-            if (arrival == null) {
-                ArrivingFile.create(arriving(whole), manifest, chunks);
-                arrival = start(root, whole, manifest);
-            }
-            if (arrival.readers().size() >= MAX_READERS) {
-                throw new TooManyReadersException();
-            }
-            LOG.info("VM {} starts while its memory is loaded lazily", vm.getFileName());
-            Files.createFile(ArrivingFile.wanted(vm));
-            arrival.add(vm);
-            return true;
-        }
-    }
-
-    /** Thrown when the VM must wait until its whole memory has {@link #arrived}. */
-    static final class TooManyReadersException extends RuntimeException {
-        private static final long serialVersionUID = 1L;
-    }
-
-    /** Resumes lazy loading for a VM that kept running while its node was down. */
-    void resume(ChunkId root, Path whole, Path vm) throws IOException {
-        if (Files.exists(ArrivingFile.wanted(vm))) {
-            MemoryArrival arrival = inProgress(whole);
-            (arrival == null ? start(root, whole, ManifestStore.read(root, chunks)) : arrival).add(vm);
-        }
-    }
-
-    private MemoryArrival inProgress(Path whole) {
-        arrivals.values().removeIf(MemoryArrival::isOver);
-        return arrivals.get(whole);
-    }
-
-    private MemoryArrival start(ChunkId root, Path whole, Manifest manifest) throws IOException {
-        MemoryArrival arrival =
-                new MemoryArrival(arriving(whole), whole, manifest, chunks, new MemoryArrival.Listener() {
-                    @Override
-                    public void touched(int[] pieces) {
-                        firstReads.read(root, pieces);
-                    }
-
-                    @Override
-                    public void isLate(Path reader, boolean late) {
-                        workers.mayHang(reader.getFileName().toString(), late ? WAITING : "");
-                    }
-                });
-        arrivals.put(whole, arrival);
-        firstReads.starts(root, arrival::expect);
-        arrival.start();
-        return arrival;
-    }
-
-    /** Completes when the file is no longer being loaded. Fails if a part cannot be fetched. */
-    CompletableFuture<Void> arrived(Path whole) {
-        MemoryArrival arrival = inProgress(whole);
-        return arrival == null ? CompletableFuture.completedFuture(null) : arrival.whole();
-    }
-
-    /** Notes that the VM in that directory no longer has a machine. Loading stops when no VM uses the memory. */
-    void release(Path vm) throws IOException {
-        if (Files.deleteIfExists(ArrivingFile.wanted(vm))) {
-            forget(vm);
-        }
-    }
-
-    private synchronized void forget(Path vm) throws IOException {
-        for (Map.Entry<Path, MemoryArrival> one : arrivals.entrySet()) {
-            MemoryArrival arrival = one.getValue();
-            if (arrival.readers().remove(vm) && arrival.readers().isEmpty()) {
-                arrival.close();
-                if (!Files.exists(one.getKey())) {
-                    ArrivingFile.delete(arriving(one.getKey()));
-                }
-            }
-        }
+    LazyMemoryLoader loader() {
+        return loader;
     }
 
     @Override
     public void close() {
-        arrivals.values().forEach(MemoryArrival::close);
+        loader.close();
     }
 }

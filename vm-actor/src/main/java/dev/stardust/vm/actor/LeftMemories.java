@@ -8,6 +8,7 @@ import dev.stardust.cluster.registry.Registry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.disk.BaseExport;
@@ -138,12 +139,14 @@ public final class LeftMemories implements AutoCloseable {
      */
     public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
-        return host.get(() ->
+        return host.blocking()
+                .get(() ->
                         !hasSecrets(vm) && vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= capacity())
                 .thenCompose(fits -> !fits
                         ? CompletableFuture.completedStage(null)
                         : machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
-                                .thenCompose(done -> host.get(() -> add(written.resolve(BaseExport.MEMORY), vm))))
+                                .thenCompose(
+                                        done -> host.blocking().get(() -> add(written.resolve(BaseExport.MEMORY), vm))))
                 .exceptionally(failure -> {
                     LOG.info(
                             "cannot cache the memory of VM {} for later migrations: {}",
@@ -166,7 +169,8 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     private CompletionStage<?> borrow(ResolvedSpec vm) {
-        return host.get(() -> lender(vm))
+        return host.blocking()
+                .get(() -> lender(vm))
                 .thenCompose(lender -> lender.flatMap(spec ->
                                 host.machine(spec.name()).<CompletionStage<?>>map(machine -> keep(spec, machine)))
                         .orElseGet(() -> CompletableFuture.completedStage(null))
@@ -240,13 +244,14 @@ public final class LeftMemories implements AutoCloseable {
             lent.add(other);
             found.add(Files.createLink(links.resolve("other-" + found.size()), other));
         }
-        if (vm.memory() == null && vm.linux() != null) {
+        if (SavedState.of(vm).isEmpty() && vm.linux() != null) {
             // No hard link, because the worker could write through it. A cached boot contains no private data.
             catalog.now().all(Kind.BOOTS).values().stream()
                     .map(SnapshotEntry::spec)
                     .filter(boot -> boot.linux() != null
                             && boot.linux().kernel().equals(vm.linux().kernel()))
-                    .map(host::memoryFile)
+                    .flatMap(boot -> SavedState.of(boot).stream())
+                    .map(host.memories()::file)
                     .filter(file -> file.toFile()
                             .setLastModified(System.currentTimeMillis())) // Cleanup keeps the most recently used files.
                     .findFirst()
@@ -275,7 +280,7 @@ public final class LeftMemories implements AutoCloseable {
 
     private static boolean canMap(ResolvedSpec vm) {
         return vm.hypervisor() == Hypervisor.KVM
-                && vm.memory() == null
+                && SavedState.of(vm).isEmpty()
                 && vm.extras().folders().isEmpty();
     }
 

@@ -1,83 +1,22 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.KernelCommandLine;
 
 /**
  * Builds the kernel command line of a Linux guest that boots from an image. The guest agent's parameters are described
  * in docs/internals/formats-agent.md.
  */
 public final class LinuxWords {
-    /** The guest's address, gateway and name server on QEMU's user network. */
-    static final String QEMU_ADDRESS = "10.0.2.15/24,10.0.2.2,10.0.2.3";
-
-    /** The guest gets its address by DHCP. */
-    static final String DHCP = "dhcp";
-
-    private static final String ADDRESS = "stardust.ip=";
-    private static final String HOST = "stardust.host=";
-
     private LinuxWords() {}
 
     /**
      * Returns the kernel command line of a VM.
      *
-     * @param address the guest's address, gateway and name server on its first interface, {@link #DHCP}, or null if
+     * @param address the guest's address, gateway and name server on its first interface, "dhcp", or null if
      *     it has no network
      */
     public static String of(ResolvedSpec spec, String address) {
-        return of(spec, address, spec.hostName(), spec.id());
-    }
-
-    private static String of(ResolvedSpec spec, String address, String host, String id) {
-        ImageLinux linux = spec.linux();
-        String own = spec.boot().args();
-        StringBuilder words = new StringBuilder("console=ttyS0 quiet loglevel=1 panic=-1");
-        add(words, HOST, host);
-        add(words, "stardust.id=", id);
-        if (linux.initrd() != null) {
-            add(words, "rdinit=", "/stardust-agent");
-            add(words, "root=", linux.root());
-            add(words, "rootfstype=", linux.rootType());
-            // The agent writes to the root file system before init would remount it writable. Without an fstab, init
-            // never does.
-            add(words, spec.disks().get(0).readOnly() ? "ro" : "rw", "");
-        } else {
-            add(words, "stardust.root=", linux.root());
-            add(words, "stardust.rootfstype=", linux.rootType());
-            add(words, "stardust.init=", linux.init());
-            if (spec.disks().get(0).readOnly()) {
-                add(words, "stardust.ro", "");
-            }
-            if (spec.disks().get(0).image() != null) {
-                add(words, "stardust.grow", "");
-            }
-            if (!spec.extras().volumes().isEmpty()) {
-                add(words, "stardust.volumes", "");
-            }
-        }
-        if (!hasOwnAddress(spec)) {
-            add(words, ADDRESS, address);
-        }
-        // Later parameters win, so the user's come last.
-        add(words, linux.args(), "");
-        add(words, own, "");
-        return words.toString();
-    }
-
-    /** Returns whether the user's kernel parameters set the guest's address. */
-    static boolean hasOwnAddress(ResolvedSpec spec) {
-        return spec.boot().args().contains(ADDRESS);
-    }
-
-    /** Returns the command line without the VM's host name and id, for the key of a cached boot. */
-    static String withoutIdentity(ResolvedSpec spec, String address) {
-        return of(spec, address, null, null);
-    }
-
-    private static void add(StringBuilder words, String word, String value) {
-        if (word != null && value != null && !(word + value).isEmpty()) {
-            words.append(' ').append(word).append(value);
-        }
+        return KernelCommandLine.of(spec, address);
     }
 }

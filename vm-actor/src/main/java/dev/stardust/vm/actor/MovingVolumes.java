@@ -33,11 +33,11 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
         if (vm.extras().volumes().isEmpty()) {
             return CompletableFuture.completedStage(Json.write(vm));
         }
-        return host.get(() -> {
+        return host.blocking().get(() -> {
             Map<String, Origin> origins = new TreeMap<>();
             for (VolumeMount volume : vm.extras().volumes()) {
-                ExtentMap map =
-                        ExtentMap.open(host.volumes().layers(volume.name()).extents());
+                ExtentMap map = ExtentMap.open(
+                        host.disks().volumes().layers(volume.name()).extents());
                 origins.put(volume.name(), new Origin(map.manifest().hex(), map.sizeBytes()));
             }
             ObjectNode offer = (ObjectNode) Json.tree(vm);
@@ -53,13 +53,15 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
         Map<String, Origin> origins =
                 Objects.requireNonNullElse(Json.read(offer, Offer.class).volumeOrigins(), Map.of());
         return catalog.current()
-                .thenCompose(picture -> host.get(() -> {
+                .thenCompose(picture -> host.blocking().get(() -> {
                     for (VolumeMount volume : vm.spec().extras().volumes()) {
                         Origin origin = origins.get(volume.name());
                         if (origin == null || !isElsewhere(picture, volume)) {
                             throw new IOException("cannot migrate volume " + volume.name() + " to this host");
                         }
-                        host.volumes().recreate(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
+                        host.disks()
+                                .volumes()
+                                .recreate(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
                     }
                     return null;
                 }))
@@ -70,8 +72,8 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
     public CompletionStage<?> stays(VmRecord vm) {
         return vm.spec().extras().volumes().isEmpty()
                 ? CompletableFuture.completedStage(null)
-                : host.get(() -> {
-                    host.replicas().ifPresent(copies -> copies.resume(vm));
+                : host.blocking().get(() -> {
+                    host.replicas().ifPresent(copies -> copies.resume(vm.spec(), vm.epoch()));
                     return null;
                 });
     }
@@ -86,15 +88,14 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
                     record.map(found -> found.spec().extras().volumes()).orElse(List.of());
             return volumes.isEmpty()
                     ? CompletableFuture.completedStage(null)
-                    : catalog.current()
-                            .thenCompose(picture -> host.get(() -> {
-                                for (VolumeMount volume : volumes) {
-                                    if (isElsewhere(picture, volume)) {
-                                        host.volumes().delete(volume.name());
-                                    }
-                                }
-                                return null;
-                            }));
+                    : catalog.current().thenCompose(picture -> host.blocking().get(() -> {
+                        for (VolumeMount volume : volumes) {
+                            if (isElsewhere(picture, volume)) {
+                                host.disks().volumes().delete(volume.name());
+                            }
+                        }
+                        return null;
+                    }));
         });
     }
 

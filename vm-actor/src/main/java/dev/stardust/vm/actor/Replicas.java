@@ -1,308 +1,41 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.chunk.ring.RingTier;
-import dev.stardust.chunk.store.WriterLease;
-import dev.stardust.chunk.volume.DeltaVolume;
-import dev.stardust.chunk.volume.ManifestVolume;
-import dev.stardust.chunk.volume.Sealer;
-import dev.stardust.chunk.volume.WriteBatch;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ReplicaEntry;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.disk.Outbox;
-import dev.stardust.vm.spec.VolumeMount;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
+import dev.stardust.vm.volume.VolumeReplicator;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
- * Replicates volumes: stores the writes that guests flush to replicated volumes in the cluster's chunk store, and
- * records the latest batch in the cluster state. The cluster state accepts a batch only from the VM's current host and
- * epoch, which fences off a stale copy of the VM. Thread-safe.
+ * Replicates this host's volumes to the cluster's chunk store, so that another host can take them over in a failover.
+ * {@link VolumeReplicator} does the work. Thread-safe.
  */
 public final class Replicas implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
-    private static final long POLL_INTERVAL_MS = 1_000;
-    private static final int THREADS = 2;
-
-    /**
-     * Batches are merged into the base manifest at this count or total size, because a failover must replay all of
-     * them.
-     */
-    private static final int COMPACT_BATCHES = 256;
-
-    private static final long COMPACT_BYTES = 64 << 20;
-
-    private final String self;
-    private final Catalog catalog;
-    private final ChunkNode chunks;
-    private final LocalVmHost host;
-    private final BaseSaver saver;
-    private final Path temporary;
-    private final ExecutorService threads = Executors.newCachedThreadPool(Daemons.named("replicas"));
-    private final ScheduledExecutorService clock = Daemons.one("replicas-clock");
-
-    /** The replicated volumes that VMs on this host write to, by name. */
-    private final Map<String, Replication> volumes = new ConcurrentHashMap<>();
-
-    /** The replication state of one volume. Its monitor is held while the volume's files or latest batch change. */
-    private static final class Replication {
-        private final AtomicBoolean queued = new AtomicBoolean();
-        private final AtomicBoolean folding = new AtomicBoolean();
-        private VmRecord writer;
-        private boolean failing;
-
-        /** Counts VM starts with this volume. Each start begins a new chain of batches. */
-        private int starts;
-    }
+    private final VolumeReplicator replicator;
 
     /** @param temporary a directory for temporary files */
     public Replicas(String self, Catalog catalog, ChunkNode chunks, LocalVmHost host, BaseSaver saver, Path temporary) {
-        this.self = self;
-        this.catalog = catalog;
-        this.chunks = chunks;
-        this.host = host;
-        this.saver = saver;
-        this.temporary = temporary;
-        Daemons.every(clock, POLL_INTERVAL_MS, "replicating volumes", this::look);
+        replicator = new VolumeReplicator(
+                self,
+                catalog,
+                chunks,
+                host.disks().volumes(),
+                volume -> saver.atVolume(
+                        new VolumeOrder(VolumeOrder.Verb.KEEP, volume.name(), volume.sizeMib(), volume.content(), null),
+                        false),
+                temporary);
     }
 
-    private static Stream<VolumeMount> written(ResolvedSpec vm) {
-        return vm.extras().volumes().stream().filter(volume -> !volume.readOnly());
-    }
-
-    /** Resumes replication for a VM that is already running, for example after a restart of the node. */
-    void resume(VmRecord vm) {
-        written(vm.spec()).filter(volume -> volume.replicated() != null).forEach(volume -> {
-            Replication shipment = volumes.computeIfAbsent(volume.name(), name -> new Replication());
-            synchronized (shipment) {
-                shipment.writer = vm;
-            }
-        });
-    }
-
-    /** Synchronizes the volumes of a starting VM with their replicas. */
-    CompletionStage<Void> prepare(VmRecord vm) {
-        if (vm.spec().extras().volumes().isEmpty()) {
-            return CompletableFuture.completedStage(null);
-        }
-        return CompletableFuture.runAsync(
-                () -> vm.spec().extras().volumes().forEach(volume -> prepare(vm, volume)), threads);
-    }
-
-    private void prepare(VmRecord vm, VolumeMount volume) {
-        String name = volume.name();
-        if (volume.replicated() == null
-                && catalog.now().find(Kind.REPLICAS, name).isEmpty()) {
-            return;
-        }
-        Replication shipment = volumes.computeIfAbsent(name, none -> new Replication());
-        synchronized (shipment) {
-            shipment.writer = null;
-            shipment.starts++;
-            restoreIfStale(name);
-            if (volume.replicated() != null) {
-                // The local volume may contain writes that were never flushed, and the guest will build on them.
-                String base = await(saver.atVolume(
-                        new VolumeOrder(VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.content(), null), false));
-                await(write(vm, name, before -> ReplicaEntry.of(self, base)));
-                shipment.writer = vm;
-            } else if (!volume.readOnly()) {
-                await(forget(name));
-            }
-        }
-    }
-
-    /** Rebuilds a volume from its replica, if the replica is newer than the local data. Blocks. */
-    void restoreIfStale(String volume) {
-        if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
-            return;
-        }
-        ReplicaEntry copy = await(catalog.current()).find(Kind.REPLICAS, volume).orElse(null);
-        if (copy == null
-                || (copy.holder().equals(self) && Files.exists(host.volumes().folder(volume)))) {
-            return;
-        }
-        WriterLease lease = chunks.store().lease();
-        try (lease) {
-            String base = merge(copy);
-            host.volumes().fill(new VolumeMount(volume, "", false, 0).now(base), true, chunks.tier());
-            await(rebase(volume, base));
-        } catch (IOException e) {
-            throw new UncheckedIOException(
-                    "cannot restore volume " + volume + " from its replica: " + e.getMessage(), e);
-        }
-    }
-
-    /** Sets the content of an unused volume's replica, if it has one. */
-    CompletionStage<Void> rebase(String volume, String base) {
-        if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
-            return CompletableFuture.completedStage(null);
-        }
-        return catalog.change(
-                "replicating volume " + volume,
-                picture -> new Change<>(
-                        List.of(picture.unchanged(Kind.VOLUMES, volume)),
-                        picture.find(Kind.VOLUMES, volume)
-                                        .filter(entry -> entry.host().equals(self))
-                                        .isEmpty()
-                                ? List.of()
-                                : List.of(
-                                        base == null
-                                                ? Kind.REPLICAS.delete(volume)
-                                                : Kind.REPLICAS.put(volume, ReplicaEntry.of(self, base))),
-                        null));
-    }
-
-    /** Deletes a volume's replica. */
-    CompletionStage<Void> forget(String volume) {
-        return rebase(volume, null);
+    VolumeReplicator replicator() {
+        return replicator;
     }
 
     /** Starts to replicate any new writes from the workers. Does not block. */
     public void look() {
-        volumes.forEach((name, shipment) -> {
-            if (Files.exists(outbox(name), LinkOption.NOFOLLOW_LINKS) && shipment.queued.compareAndSet(false, true)) {
-                threads.execute(() -> replicate(name, shipment));
-            }
-        });
-    }
-
-    private Path outbox(String volume) {
-        return host.volumes().folder(volume).resolve(Outbox.FILE);
-    }
-
-    /** Sending a batch twice after a crash is harmless, because it repeats the same writes. */
-    private void replicate(String volume, Replication shipment) {
-        synchronized (shipment) {
-            shipment.queued.set(false);
-            Path file = outbox(volume);
-            if (shipment.writer == null || !Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
-                return;
-            }
-            WriterLease lease = chunks.store().lease();
-            try (lease) {
-                ReplicaEntry before = catalog.now().require(Kind.REPLICAS, "volume", volume);
-                long bytes = Files.size(file);
-                String batch = store(file, before.head());
-                ReplicaEntry after = await(write(shipment.writer, volume, now -> {
-                    if (now == null || !Objects.equals(now.head(), before.head())) {
-                        throw new ClusterException(ErrorCode.CONFLICT, "the replica was changed concurrently");
-                    }
-                    return now.plus(self, batch, bytes);
-                }));
-                Files.delete(file);
-                shipment.failing = false;
-                await(catalog.current());
-                if ((after.batches() >= COMPACT_BATCHES || after.bytes() >= COMPACT_BYTES)
-                        && shipment.folding.compareAndSet(false, true)) {
-                    int starts = shipment.starts;
-                    threads.execute(() -> compact(volume, shipment, starts, after));
-                }
-            } catch (IOException | RuntimeException e) {
-                LOG.atLevel(shipment.failing ? Level.DEBUG : Level.WARN)
-                        .log("the latest writes to volume {} are not replicated yet: {}", volume, Causes.text(e));
-                shipment.failing = true;
-            }
-        }
-    }
-
-    private String store(Path file, String previous) throws IOException {
-        RingTier ring = chunks.tier();
-        try (InputStream writes = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-            ChunkId batch = WriteBatch.store(writes, ReplicaEntry.id(previous), ring);
-            ring.sync();
-            return batch.hex();
-        }
-    }
-
-    private void compact(String volume, Replication shipment, int starts, ReplicaEntry earlier) {
-        WriterLease lease = chunks.store().lease();
-        try (lease) {
-            String folded = merge(earlier);
-            synchronized (shipment) {
-                if (starts == shipment.starts) {
-                    await(write(
-                            shipment.writer,
-                            volume,
-                            now -> now.base().equals(earlier.base()) && now.batches() >= earlier.batches()
-                                    ? now.after(earlier, folded)
-                                    : now));
-                }
-            }
-        } catch (IOException | RuntimeException e) {
-            LOG.warn("cannot compact the replica of volume {}: {}", volume, Causes.text(e));
-        } finally {
-            shipment.folding.set(false);
-        }
-    }
-
-    /** Merges all batches of a replica into its base, and returns the resulting manifest. */
-    private String merge(ReplicaEntry copy) throws IOException {
-        if (copy.batches() == 0) {
-            return copy.base();
-        }
-        RingTier ring = chunks.tier();
-        ChunkId root = ChunkId.ofHex(copy.base());
-        Manifest base = ManifestStore.read(root, ring);
-        Path delta = Files.createDirectories(temporary).resolve("fold-" + UUID.randomUUID());
-        try (DeltaVolume disk = DeltaVolume.open(delta, ManifestVolume.of(base, ring), root)) {
-            for (Map.Entry<ChunkId, WriteBatch> batch : copy.chain(ring)) {
-                await(ring.bring(batch.getValue().chunks()));
-                batch.getValue().replay(ring, disk);
-            }
-            ChunkId folded = ManifestStore.write(Sealer.seal(base, disk, ring, THREADS), ring);
-            ring.sync();
-            return folded.hex();
-        } finally {
-            Files.deleteIfExists(delta);
-        }
-    }
-
-    private CompletionStage<ReplicaEntry> write(VmRecord writer, String volume, UnaryOperator<ReplicaEntry> next) {
-        return catalog.change(
-                "replicating volume " + volume,
-                picture ->
-                        ReplicaEntry.change(picture, volume, writer.name(), new Placement(self, writer.epoch()), next));
-    }
-
-    private static <T> T await(CompletionStage<T> stage) {
-        return stage.toCompletableFuture().join();
+        replicator.poll();
     }
 
     @Override
     public void close() {
-        clock.shutdownNow();
-        threads.shutdown();
+        replicator.close();
     }
 }

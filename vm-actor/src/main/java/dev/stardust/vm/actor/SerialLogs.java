@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.platform.SerialLogTimes;
+import dev.stardust.vm.start.VmDirectories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -15,12 +16,11 @@ import java.util.concurrent.Executor;
 
 /** Reads the serial logs of this host's VMs: the files to which workers append each guest's serial output. */
 public final class SerialLogs {
-    static final String FILE = "serial.log";
 
     /** Small enough for one cluster message (an Artery frame). */
     private static final int MAX_PART_BYTES = 64 << 10;
 
-    private final Path vmsDir;
+    private final VmDirectories directories;
     private final Executor blocking;
 
     /**
@@ -29,7 +29,7 @@ public final class SerialLogs {
      * @param blocking executor for file I/O
      */
     public SerialLogs(Path vmsDir, Executor blocking) {
-        this.vmsDir = vmsDir;
+        this.directories = new VmDirectories(vmsDir);
         this.blocking = blocking;
     }
 
@@ -60,7 +60,7 @@ public final class SerialLogs {
 
     /** Returns the path of a VM's serial log. */
     public Path file(String vm) {
-        return vmsDir.resolve(vm).resolve(FILE);
+        return directories.serialLog(vm);
     }
 
     private static LogPart part(Path file, long offset) {

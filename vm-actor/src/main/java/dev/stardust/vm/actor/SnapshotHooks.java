@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.actor.BaseSaver.Moment;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.GuestAgents;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;

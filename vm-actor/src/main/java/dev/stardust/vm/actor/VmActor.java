@@ -18,9 +18,9 @@ import dev.stardust.vm.actor.VmCommand.ShutdownRequested;
 import dev.stardust.vm.actor.VmCommand.Uptime;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -44,39 +44,19 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     private final VmHost host;
     private final RestartTracker restarts;
+    private final MachineHandle machine;
+    private final RecordWriter writer;
+    private final StartSequence starts;
     private final ActorRef<HostActor.Command> parent;
     private VmRecord record;
-    private ResolvedSpec previous; // The spec before the last change.
     private VmState state;
     private long sinceMs = System.currentTimeMillis();
-    private RemoteMachine machine;
-
-    /** The destruction of the machine; null until it is requested. */
-    private CompletionStage<Void> ending;
 
     /** A machine status that arrived before the start completed. A guest can exit that quickly. */
     private MachineReport earlyReport;
 
-    /** Completes when all pending writes of the record have finished. */
-    private CompletionStage<Void> written = CompletableFuture.completedFuture(null);
-
-    /** Completes when the previous machine, and anything else that blocks a start, is gone. */
-    private CompletionStage<Void> released = CompletableFuture.completedFuture(null);
-
     /** Counts the VM's starts, so that late messages from an earlier run can be ignored. */
     private int life;
-
-    /** Whether the disks may have been written to, in which case saved memory no longer matches them. */
-    private boolean ran;
-
-    /** Whether the next start resets the volumes to the content in the spec. */
-    private boolean refills;
-
-    /** Whether this start must not use a cached boot. */
-    private boolean boots;
-
-    /** A note for the user on how the VM was started. */
-    private String note = "";
 
     /** Whether to remove the VM as soon as its start has finished. */
     private boolean removed;
@@ -98,9 +78,11 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         this.restarts = new RestartTracker(host.care());
         this.parent = parent;
         this.record = record;
-        this.previous = record.spec();
+
         this.state = state;
-        this.machine = machine;
+        this.machine = new MachineHandle(machine);
+        this.writer = new RecordWriter(host);
+        this.starts = new StartSequence(host, this.machine, writer, record.spec());
     }
 
     /** Creates the actor of a new VM, which it records and starts. */
@@ -122,7 +104,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, VmState state, RemoteMachine machine) {
         return Behaviors.setup(context -> {
             VmActor actor = new VmActor(context, host, parent, record, state, machine);
-            actor.ran = true;
+            actor.starts.guestRan();
             actor.publish();
             actor.scheduleRestart();
             if (machine != null) {
@@ -174,7 +156,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private Behavior<VmCommand> update(VmRecord changed) {
         record = changed;
         publish();
-        saveThen(() -> {});
+        writer.save(record, () -> {});
         return this;
     }
 
@@ -182,7 +164,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         if (m.view().ready()) {
             restarts.guestAnswers();
         }
-        return m.view().health().equals(AgentSupervisor.UNHEALTHY)
+        return m.view().health().equals(GuestStatus.UNHEALTHY)
                         && state == VmState.RUNNING
                         && restarts.stopsWhenUnhealthy(record)
                 ? apply(new VmEvent.CommandEnded("its health check failed", 1), reply -> {})
@@ -282,19 +264,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     /** Starts the stopped VM with the requested spec. */
     private Behavior<VmCommand> startAs(RunAs m) {
-        ResolvedSpec made = host.networked(record.spec());
-        ResolvedSpec wanted = SpecChange.keepingAddresses(made, m.spec());
-        boolean networks = !made.networks().equals(wanted.networks());
-        // Disk writes are valid only on their own image, so a change of image implies fresh disks.
-        boolean disks = m.freshDisks() || SpecChange.hasOtherImages(record.spec(), wanted);
-        if (networks || disks) {
-            String name = record.name();
-            released = released.thenCompose(done -> host.unmake(name, networks, disks));
-        }
-        ran &= !disks;
-        refills = m.freshDisks();
-        previous = record.spec();
-        record = record.withSpec(disks ? wanted : wanted.onDisksOf(record.spec()));
+        record = starts.changeSpec(record, m.spec(), m.freshDisks());
         return apply(new VmEvent.StartRequested(), m.reply());
     }
 
@@ -347,20 +317,21 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     private String remark() {
         String remark = host.remark(record.name());
-        return remark.isEmpty() ? note : remark;
+        return remark.isEmpty() ? starts.note() : remark;
     }
 
     private Behavior<VmCommand> onGracePeriodExpired(GracePeriodExpired message) {
-        if (state == VmState.STOPPING && ending == null && message.life() == life) {
+        if (state == VmState.STOPPING && !machine.isDestroyRequested() && message.life() == life) {
             destroyMachine();
         }
         return this;
     }
 
     private void destroyMachine() {
-        ending = machine.destroy();
+
         int now = life;
-        getContext().pipeToSelf(ending, (done, failure) -> new Outcome(VmStatusMessages.ended(failure), now));
+        getContext()
+                .pipeToSelf(machine.destroy(), (done, failure) -> new Outcome(VmStatusMessages.ended(failure), now));
     }
 
     private Behavior<VmCommand> onBooted(Booted booted) {
@@ -368,9 +339,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             var unused = booted.machine().destroy(); // The start was abandoned in the meantime.
             return this;
         }
-        machine = booted.machine();
+        machine.attach(booted.machine());
         record = record.withSpec(booted.spec());
-        ran = true;
+        starts.guestRan();
         apply(new VmEvent.Started(), reply -> {});
         return earlyReport == null ? this : onMachineReport(earlyReport);
     }
@@ -396,12 +367,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             restarts.guestEnded(ended.reason());
         } else if (event instanceof VmEvent.StartRequested start) {
             record = restarts.starting(record.withExitCode(null), start.byItself());
-            if (ran) {
-                record = record.withSpec(record.spec().booting());
-            }
-            note = "";
-            boots = false;
-            ending = null;
+            record = starts.newRun(record);
+            machine.newRun();
             life++;
         }
         publish();
@@ -450,7 +417,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                                     SHUT_DOWN_LIMIT.plusSeconds(patienceS),
                                     getContext().getSelf(),
                                     new GracePeriodExpired(life));
-                } else if (ending == null) {
+                } else if (!machine.isDestroyRequested()) {
                     destroyMachine();
                 }
             }
@@ -458,43 +425,33 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 if (event instanceof VmEvent.Started) {
                     answerWaiting(VmReply.done(record.name()));
                 }
-                saveThen(() -> reply.accept(VmReply.done(record.name())));
+                writer.save(record, () -> reply.accept(VmReply.done(record.name())));
             }
             case STOPPED -> {
-                if (ending == null) {
-                    releaseMachine();
-                } else {
-                    released = ending.exceptionally(failure -> null);
-                }
-                machine = null;
+                machine.stopped();
                 Consumer<VmReply> asked = takeWaiting();
                 VmReply done = VmReply.done(record.name());
-                saveThen(() -> {
+                writer.save(record, () -> {
                     asked.accept(done);
                     reply.accept(done);
                 });
             }
             case ENDED, FAILED -> {
-                releaseMachine();
+                machine.release();
                 Consumer<VmReply> asked = takeWaiting();
                 // For an existing VM, a conflict would make a deployment believe that nothing was changed.
                 boolean conflict = life == 0 && event instanceof VmEvent.StartFailed e && e.conflict();
                 VmReply failed = VmReply.failed(
                         record.name(), conflict ? ErrorCode.CONFLICT : ErrorCode.INTERNAL, record.reason());
-                saveThen(() -> asked.accept(failed));
+                writer.save(record, () -> asked.accept(failed));
             }
             case OUTGOING, INCOMING -> reply.accept(VmReply.done(record.name()));
             case GONE -> {
                 waiting = waiting.andThen(reply); // A stop request may already be waiting.
-                RemoteMachine gone = machine;
-                machine = null;
-                CompletionStage<Void> ended = gone == null
-                        ? released.exceptionally(failure -> null)
-                        : (ending == null ? gone.destroy() : ending).exceptionally(failure -> null);
+                CompletionStage<Void> ended = machine.remove();
                 getContext()
                         .pipeToSelf(
-                                ended.<Void, Void>thenCombine(
-                                                written.exceptionally(failure -> null), (done, saved) -> null)
+                                ended.<Void, Void>thenCombine(writer.idle(), (done, saved) -> null)
                                         .thenCompose(done -> host.delete(record.name())),
                                 (done, failure) -> new Deleted(failure));
             }
@@ -513,29 +470,17 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     }
 
     private void boot() {
-        VmRecord wanted = record;
         int now = life;
         earlyReport = null;
-        CompletionStage<Void> free = released;
-        released = CompletableFuture.completedFuture(null);
-        // Save the new record only after the old disks and networks are gone, so that a crash never pairs it with them.
-        CompletionStage<VmRecord> begun = written.exceptionally(failure -> null)
-                .thenCompose(done -> free)
-                .thenCompose(done -> host.begin(wanted, !ran && !boots));
-        boolean anew = refills;
-        refills = false;
-        written = begun.thenCompose(host::save)
-                .thenCompose(done -> anew ? host.refill(wanted.spec()) : CompletableFuture.completedFuture(null));
         getContext()
                 .pipeToSelf(
-                        written.thenCombine(begun, (saved, made) -> made).thenCompose(made -> host.boot(made)
-                                .thenApply(machine -> new Booted(machine, made.spec()))),
-                        (made, failure) -> failure == null ? made : VmCommand.notBooted(failure, now));
+                        starts.start(record),
+                        (booted, failure) -> failure == null ? booted : VmCommand.notBooted(failure, now));
     }
 
     /** The record and the reply name the disks as they are, so that the VM can start without the resize. */
     private Behavior<VmCommand> onNotResized(VmCommand.NotResized m) {
-        ResolvedSpec actual = m.failure().actual(record.spec(), previous);
+        ResolvedSpec actual = starts.afterFailedResize(record, m.failure());
         record = record.withSpec(actual);
         Consumer<VmReply> asked = takeWaiting();
         waiting = reply -> asked.accept(reply.withDisksOf(actual));
@@ -557,43 +502,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                         "cannot restore the saved memory of VM {}, so it boots from its disks: {}",
                         record.name(),
                         m.why());
-        if (spec.base() == null) {
-            released = host.unmake(record.name(), false, true);
-        } else {
-            note = "booted from its disks, because the saved memory cannot be restored: " + m.why();
-        }
-        record = record.withSpec(spec.booting());
-        boots = true;
+        record = starts.fallBackToBoot(record, m.why());
         boot();
         return this;
-    }
-
-    /** Tells the worker to free a stopped machine. The disk files remain. */
-    private void releaseMachine() {
-        if (machine != null) {
-            RemoteMachine ended = machine;
-            machine = null;
-            released = ended.destroy().exceptionally(failure -> {
-                getContext().getSystem().log().debug("cannot release the machine of VM {}", ended.name(), failure);
-                return null;
-            });
-        }
-    }
-
-    /** Records are saved in order, so that the latest one wins. */
-    private CompletionStage<Void> save() {
-        VmRecord now = record;
-        written = written.exceptionally(failure -> null).thenCompose(done -> host.save(now));
-        return written;
-    }
-
-    private void saveThen(Runnable then) {
-        save().whenComplete((saved, failure) -> {
-            if (failure != null) {
-                getContext().getSystem().log().warn("cannot save the state of a VM to the data directory", failure);
-            }
-            then.run();
-        });
     }
 
     private void answerWaiting(VmReply reply) {
@@ -608,7 +519,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     }
 
     private void publish() {
-        String hypervisor = machine == null ? "" : host.hypervisor(record.spec());
-        parent.tell(new HostActor.VmChanged(restarts.view(record, state, sinceMs, machine, hypervisor), record));
+        String hypervisor = machine.current() == null ? "" : host.hypervisor(record.spec());
+        parent.tell(
+                new HostActor.VmChanged(restarts.view(record, state, sinceMs, machine.current(), hypervisor), record));
     }
 }

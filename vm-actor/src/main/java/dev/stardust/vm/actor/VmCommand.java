@@ -4,6 +4,8 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.DiskResizeException;
+import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.function.Consumer;
 

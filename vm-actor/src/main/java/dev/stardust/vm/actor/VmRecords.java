@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,5 +90,9 @@ final class VmRecords {
     /** This file is created just before the guest of an incoming migration runs. */
     private Path mark(String vm) {
         return folder.resolve(vm).resolve("started");
+    }
+
+    Optional<ResolvedSpec> spec(String vm) throws IOException {
+        return find(vm).map(VmRecord::spec);
     }
 }

@@ -219,7 +219,9 @@ public record ResolvedSpec(
             return new Disk(content, readOnly, limit);
         }
 
-        /** Returns this disk as a snapshot holds it: with that content, and still naming the image that it came from. */
+        /**
+         * Returns this disk as a snapshot holds it: with that content, and still naming the image that it came from.
+         */
         public Disk savedAs(String content) {
             return new Disk(content, readOnly, limit, origin(), null, imageUnknown);
         }
@@ -396,22 +398,9 @@ public record ResolvedSpec(
 
     /** Returns the part of this snapshot that a cached boot shares between VMs: disks, memory and device state. */
     public ResolvedSpec bootAlone() {
-        return new ResolvedSpec(
-                "boot",
-                memoryMib,
-                cpus,
-                Boot.TEST_GUEST,
-                disks,
-                List.of(),
-                Extras.NONE,
-                null,
-                memory,
-                state,
-                false,
-                null,
-                hypervisor,
-                null,
-                null);
+        ResolvedSpec shared = new ResolvedSpec(
+                "boot", memoryMib, cpus, Boot.TEST_GUEST, disks, null, null, null, memory, state, false, null);
+        return shared.on(hypervisor);
     }
 
     /** Returns whether the VM resumes from a cached boot. */
@@ -458,16 +447,10 @@ public record ResolvedSpec(
         return starting(newName, newDisks, newNetworks, null, null, null, null);
     }
 
-    private ResolvedSpec restoring(String newName, List<Disk> newDisks, List<Nic> newNetworks, Restore source) {
-        SavedState saved = source.saved();
-        return starting(
-                newName,
-                newDisks,
-                newNetworks,
-                source.storedBase(),
-                saved.memory(),
-                saved.deviceState(),
-                source.storedItself());
+    private ResolvedSpec restoring(String vm, List<Disk> newDisks, List<Nic> nics, Restore from) {
+        SavedState saved = from.saved();
+        String newBase = from.storedBase();
+        return starting(vm, newDisks, nics, newBase, saved.memory(), saved.deviceState(), from.storedItself());
     }
 
     private ResolvedSpec starting(
@@ -590,7 +573,10 @@ public record ResolvedSpec(
         return name.equals(other.name) && Objects.equals(id, other.id);
     }
 
-    /** Returns this saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses of {@code vm}. */
+    /**
+     * Returns this saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses
+     * of {@code vm}.
+     */
     ResolvedSpec restoredInto(ResolvedSpec vm) {
         if (isSameVm(vm)) {
             return this;

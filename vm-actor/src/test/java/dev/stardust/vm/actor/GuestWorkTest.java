@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.agent.FakeAgent;
 import dev.stardust.vm.agent.TestAgent;
+import dev.stardust.vm.guest.AgentConnector;
+import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.guest.GuestAgentsTest;
 import dev.stardust.vm.spec.Workload;
 import java.io.ByteArrayOutputStream;
 import java.io.RandomAccessFile;
@@ -43,7 +46,7 @@ class GuestWorkTest {
     static Path built;
 
     /** Never caches a boot. */
-    static final SavedBoots NO_BOOTS = new SavedBoots(null, false);
+    private static final SavedBoots NO_BOOTS = new SavedBoots(null, false);
 
     private static Path program;
 
@@ -62,14 +65,14 @@ class GuestWorkTest {
     @BeforeEach
     void start() throws Exception {
         Path folder = Files.createDirectories(data.resolve("vms").resolve("web"));
-        Path socket = folder.resolve(AgentSocket.PORT);
+        Path socket = folder.resolve(AgentConnector.PORT);
         agent = new ProcessBuilder(program.toString(), "--unix", socket.toString())
                 .redirectErrorStream(true)
                 .redirectOutput(data.resolve("agent.log").toFile())
                 .start();
         guests = new GuestWork(data, NO_BOOTS, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) + aheadMs.get());
         GuestAgentsTest.until("the agent listens", () -> ListeningSockets.has(socket));
-        guests.agents().vmRunning("web", GuestAgentsTest.spec(null), GuestNetwork.NONE);
+        guests.agents().vmRunning("web", GuestAgentsTest.spec(null), GuestAddresses.NONE);
     }
 
     @AfterEach
@@ -95,16 +98,16 @@ class GuestWorkTest {
     }
 
     private void begin(String id, GuestOrder order) {
-        assertEquals("", guests.sessions().begin("web", id, order, WAIT_MS).error());
+        assertEquals("", guests.openSession("web", id, order, WAIT_MS).error());
     }
 
     private GuestPart put(String id, String text, boolean end, int signal) throws Exception {
-        return await(guests.sessions()
-                .put("web", id, new GuestInput(text.getBytes(StandardCharsets.UTF_8), end, signal, 0, 0, false)));
+        return await(guests.sendInput(
+                "web", id, new GuestInput(text.getBytes(StandardCharsets.UTF_8), end, signal, 0, 0, false)));
     }
 
     private GuestPart fetch(String id) throws Exception {
-        return await(guests.sessions().fetch("web", id));
+        return await(guests.fetchOutput("web", id));
     }
 
     /** Returns all output until the command exits, with standard error in brackets. */
@@ -137,7 +140,7 @@ class GuestWorkTest {
                 () -> said.append(new String(fetch("t").data(), StandardCharsets.UTF_8))
                                 .indexOf("24 91")
                         >= 0);
-        await(guests.sessions().put("web", "t", new GuestInput(new byte[] {'\n'}, false, 0, 120, 40, false)));
+        await(guests.sendInput("web", "t", new GuestInput(new byte[] {'\n'}, false, 0, 120, 40, false)));
         GuestAgentsTest.until(
                 "its new size",
                 () -> said.append(new String(fetch("t").data(), StandardCharsets.UTF_8))
@@ -188,7 +191,7 @@ class GuestWorkTest {
         int refused = 0;
         int taken = 0;
         while (taken < 100 * PART) {
-            GuestPart answer = await(guests.sessions().put("web", "s", new GuestInput(piece, false, 0, 0, 0, false)));
+            GuestPart answer = await(guests.sendInput("web", "s", new GuestInput(piece, false, 0, 0, 0, false)));
             taken += answer.taken();
             refused += answer.taken() == 0 ? 1 : 0;
         }
@@ -218,27 +221,27 @@ class GuestWorkTest {
         Path folder = Files.createDirectories(data.resolve("vms").resolve("job"));
         GuestOrder lookOn = new GuestOrder(List.of(), Map.of(), null, null, 0, 0, true, true);
         // Attach before the VM exists.
-        assertEquals("", guests.sessions().begin("job", "s", lookOn, WAIT_MS).error());
-        assertFalse(await(guests.sessions().fetch("job", "s")).started());
-        try (FakeAgent fake = new FakeAgent(folder.resolve(AgentSocket.PORT))) {
+        assertEquals("", guests.openSession("job", "s", lookOn, WAIT_MS).error());
+        assertFalse(await(guests.fetchOutput("job", "s")).started());
+        try (FakeAgent fake = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
             guests.agents()
                     .vmRunning(
                             "job",
                             GuestAgentsTest.spec(
                                     new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null)),
-                            GuestNetwork.NONE);
+                            GuestAddresses.NONE);
             GuestAgentsTest.until(
-                    "it runs", () -> await(guests.sessions().fetch("job", "s")).started());
-            await(guests.sessions()
-                    .put("job", "s", new GuestInput("in".getBytes(StandardCharsets.UTF_8), false, 0, 0, 0, false)));
+                    "it runs", () -> await(guests.fetchOutput("job", "s")).started());
+            await(guests.sendInput(
+                    "job", "s", new GuestInput("in".getBytes(StandardCharsets.UTF_8), false, 0, 0, 0, false)));
             GuestAgentsTest.until("it reads", () -> fake.typed().equals("in"));
             fake.write("out");
             fake.end(5);
-            CompletionStage<Void> seenOff = guests.sessions().exitDelivered("job");
+            CompletionStage<Void> seenOff = guests.exitDelivered("job");
             assertFalse(seenOff.toCompletableFuture().isDone());
             ByteArrayOutputStream out = new ByteArrayOutputStream();
-            GuestPart part = await(guests.sessions().fetch("job", "s"));
-            for (; !part.ended(); part = await(guests.sessions().fetch("job", "s"))) {
+            GuestPart part = await(guests.fetchOutput("job", "s"));
+            for (; !part.ended(); part = await(guests.fetchOutput("job", "s"))) {
                 out.writeBytes(part.data());
             }
             assertEquals("out", out.toString(StandardCharsets.UTF_8));
@@ -262,7 +265,7 @@ class GuestWorkTest {
     }
 
     private CopyPart step(String id, CopyStep.What what, long offset, byte[] bytes) throws Exception {
-        return await(guests.copies().step("web", id, new CopyStep(what, offset, bytes)));
+        return await(guests.continueCopy("web", id, new CopyStep(what, offset, bytes)));
     }
 
     private CopyPart finished(String id) throws Exception {
@@ -292,10 +295,10 @@ class GuestWorkTest {
         Path source = sparse();
         Path target = data.resolve("in-guest");
         CopyOrder order = new CopyOrder(true, target.toString(), "me", Files.size(source), 0750, 1_700_000_000_000L);
-        assertEquals(0, await(guests.copies().begin("web", "a", order, WAIT_MS)).offset());
+        assertEquals(0, await(guests.beginCopy("web", "a", order, WAIT_MS)).offset());
         step("a", CopyStep.What.PUT, 0, bytes(source, 0));
         // The first client is gone, and another copies the same file.
-        long at = await(guests.copies().begin("web", "b", order, WAIT_MS)).offset();
+        long at = await(guests.beginCopy("web", "b", order, WAIT_MS)).offset();
         assertEquals(PART, at);
         assertTrue(step("a", CopyStep.What.PUT, 0, new byte[1]).error().contains("has expired"));
         for (; at < Files.size(source); at += PART) {
@@ -319,8 +322,7 @@ class GuestWorkTest {
     void copiesFromGuestWithHolesAndMode() throws Exception {
         Path source = sparse();
         CopyOrder order = new CopyOrder(false, source.toString(), "", 0, 0, 0);
-        assertEquals(
-                "", await(guests.copies().begin("web", "c", order, WAIT_MS)).error());
+        assertEquals("", await(guests.beginCopy("web", "c", order, WAIT_MS)).error());
         CopyPart known = finished("c");
         assertEquals(Files.size(source), known.sizeBytes());
         assertEquals(0750, known.mode());
@@ -343,10 +345,10 @@ class GuestWorkTest {
     @Test
     void reportsWhyCopyFailed() throws Exception {
         CopyOrder missing = new CopyOrder(false, "/no/such/file", "", 0, 0, 0);
-        await(guests.copies().begin("web", "a", missing, WAIT_MS));
+        await(guests.beginCopy("web", "a", missing, WAIT_MS));
         assertTrue(finished("a").error().contains("/no/such/file"));
         CopyOrder small = new CopyOrder(true, data.resolve("x").toString(), "me", 10, 0644, 0);
-        await(guests.copies().begin("web", "b", small, WAIT_MS));
+        await(guests.beginCopy("web", "b", small, WAIT_MS));
         assertTrue(step("b", CopyStep.What.PUT, 8, new byte[4]).error().contains("in a file of 10 bytes"));
         assertTrue(step("b", CopyStep.What.PUT, Long.MAX_VALUE, new byte[4])
                 .error()
@@ -360,10 +362,10 @@ class GuestWorkTest {
         Path folder = Files.createDirectories(data.resolve("copies"));
         Path left = Files.writeString(folder.resolve("left"), "x");
         CopyOrder any = new CopyOrder(true, "/x", "me", 1, 0644, 0);
-        await(guests.copies().begin("web", "a", any, WAIT_MS));
+        await(guests.beginCopy("web", "a", any, WAIT_MS));
         assertTrue(Files.exists(left), "it may be gone on with");
         Files.setLastModifiedTime(left, FileTime.fromMillis(0));
-        await(guests.copies().begin("web", "b", any, WAIT_MS));
+        await(guests.beginCopy("web", "b", any, WAIT_MS));
         assertTrue(Files.exists(left), "the time that its owner gave it says nothing");
     }
 }

@@ -91,7 +91,7 @@ class HypervisorsTest {
         "none,  true,  TEST_GUEST,  AUTO, QEMU",
     })
     void choosesBestAvailableHypervisor(String kvm, boolean qemu, Guest guest, Hypervisor wanted, Hypervisor chosen) {
-        assertEquals(chosen, host(kvm, qemu).choose(vm(guest, wanted)));
+        assertEquals(chosen, host(kvm, qemu).choice().choose(vm(guest, wanted)));
     }
 
     @ParameterizedTest
@@ -102,8 +102,8 @@ class HypervisorsTest {
         "whole, false, IMAGE,      QEMU, install qemu-system-x86",
     })
     void reportsWhyNoHypervisorFits(String kvm, boolean qemu, Guest guest, Hypervisor wanted, String reason) {
-        var refusal =
-                assertThrows(IllegalStateException.class, () -> host(kvm, qemu).choose(vm(guest, wanted)));
+        var refusal = assertThrows(
+                IllegalStateException.class, () -> host(kvm, qemu).choice().choose(vm(guest, wanted)));
         assertTrue(refusal.getMessage().contains(reason), refusal::getMessage);
         assertTrue(refusal.getMessage().contains("VM a"), refusal::getMessage);
     }

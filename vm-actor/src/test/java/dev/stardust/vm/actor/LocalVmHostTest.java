@@ -13,6 +13,7 @@ import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,14 @@ class LocalVmHostTest {
 
     private LocalVmHost host() {
         return new LocalVmHost(
-                data, null, new VmDisks(data, null, null, null, null, null), null, null, null, null, Runnable::run);
+                data,
+                null,
+                new VmDisks(data, null, null, null, null, new FirstReads(null, null, null, 0, null)),
+                null,
+                null,
+                new Hypervisors(null, null),
+                new SavedBoots(null, false),
+                Runnable::run);
     }
 
     /** Creates a stopped VM with one file. */
@@ -90,13 +98,13 @@ class LocalVmHostTest {
         ResolvedSpec same = detached.spec().withSystem(List.of(new Disk(image, false, null)), null, null);
         ResolvedSpec other = same.withSystem(List.of(new Disk("other", false, null)), null, null);
 
-        VmDisks.discardDetached(records, same, folder);
+        HostDisks.discardDetached(records::spec, same, folder);
         records.save(detached.withSpec(same));
-        VmDisks.discardDetached(records, other, folder); // An attached disk that grows.
+        HostDisks.discardDetached(records::spec, other, folder); // An attached disk that grows.
         assertTrue(Files.exists(delta));
 
         records.save(detached);
-        VmDisks.discardDetached(records, other, folder);
+        HostDisks.discardDetached(records::spec, other, folder);
         assertFalse(Files.exists(delta));
     }
 

@@ -1,0 +1,329 @@
+package dev.stardust.vm.guest;
+
+import dev.stardust.vm.agent.ExitStatus;
+import dev.stardust.vm.agent.WorkloadStatus;
+import dev.stardust.vm.spec.HealthCheck;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Supervises the guest agent of one running VM: connecting, guest setup, the main command, pings and health checks. It
+ * is a pure state machine that takes timestamped events and returns the steps to perform. Times are milliseconds on a
+ * monotonic clock.
+ */
+final class AgentSupervisor {
+
+    static final int NOT_FOUND_CODE = 127;
+    static final int NOT_EXECUTABLE_CODE = 126;
+    static final int NOT_STARTED_CODE = 125;
+
+    private static final int ENOENT = 2;
+    private static final int EIO = 5;
+    private static final int EACCES = 13;
+    private static final int EBUSY = 16;
+
+    private static final long FIRST_DELAY_MS = 100;
+    private static final long LONGEST_DELAY_MS = 3_000;
+    private static final long PING_INTERVAL_MS = 15_000;
+
+    /** A guest on an overloaded host responds late. After this much silence the connection counts as dead. */
+    private static final long PING_TIMEOUT_MS = 30_000;
+
+    private static final long NEVER = Long.MAX_VALUE;
+    private static final long MS_PER_S = 1_000;
+
+    /** An action for the caller to perform. */
+    sealed interface Step {}
+
+    /** Steps without parameters. */
+    enum Do implements Step {
+        CONNECT,
+        CLOSE,
+        /** Save the guest as a cached boot, before anything specific to this VM is done to it. */
+        KEEP_BOOT,
+        /** Give a clone its own identity, unless it has one already. */
+        IDENTIFY,
+        SET_TIME,
+        /** Mount the volumes and apply the guest settings. This step is idempotent. */
+        PREPARE,
+        ASK_WORKLOAD,
+        START_WORKLOAD,
+        /** Attach to the running main command to learn when it exits. */
+        FOLLOW,
+        PING,
+        CHECK_HEALTH,
+        STOP_CHECK
+    }
+
+    /** Report that the guest's readiness or health has changed. */
+    record Report(GuestStatus view) implements Step {}
+
+    /**
+     * Report that the main command has exited or could not be started. In the second case {@code errno} is the Linux
+     * error number.
+     */
+    record Exit(String reason, int code, int errno) implements Step {}
+
+    private enum Phase {
+        CONNECTING,
+        RESTING,
+        /** Connected, and being saved as a cached boot. */
+        KEPT,
+        /** Connected, and being set up for the main command. */
+        PREPARING,
+        UP,
+        /** The VM has no agent socket. */
+        ABSENT
+    }
+
+    private final boolean clone;
+    private final boolean prepares;
+    private final boolean command;
+    private final HealthCheck check;
+    private Phase phase = Phase.CONNECTING;
+    private long delayMs = FIRST_DELAY_MS;
+    private long retryAtMs = NEVER;
+    private long pingAtMs = NEVER;
+    private long pingUntilMs = NEVER;
+    private long checkAtMs = NEVER;
+    private long checkUntilMs = NEVER;
+    private int failures;
+    private String health;
+    private boolean exitReported;
+    private boolean fresh;
+    private GuestStatus reported = GuestStatus.NONE;
+
+    /**
+     * Creates the state machine for a guest whose agent has not been contacted yet.
+     *
+     * @param clone whether the guest resumed from saved memory
+     * @param prepares whether the guest needs setup before its main command, such as mounting volumes
+     * @param command whether the VM has a main command
+     * @param check the health check, or null
+     */
+    AgentSupervisor(boolean clone, boolean prepares, boolean command, HealthCheck check) {
+        this.fresh = !clone;
+        this.clone = clone;
+        this.prepares = prepares;
+        this.command = command;
+        this.check = check;
+        this.health = check == null ? "" : GuestStatus.STARTING;
+    }
+
+    boolean isUp() {
+        return phase == Phase.UP;
+    }
+
+    boolean isAbsent() {
+        return phase == Phase.ABSENT;
+    }
+
+    boolean hasCommand() {
+        return command;
+    }
+
+    /** Returns the status that was reported last. */
+    GuestStatus view() {
+        return reported;
+    }
+
+    /** Returns when {@link #wake} is due, or {@code Long.MAX_VALUE} for never. */
+    long wakeAtMs() {
+        return Math.min(Math.min(retryAtMs, Math.min(pingAtMs, pingUntilMs)), Math.min(checkAtMs, checkUntilMs));
+    }
+
+    List<Step> begin() {
+        phase = Phase.CONNECTING;
+        return steps(Do.CONNECT);
+    }
+
+    List<Step> connected(long nowMs) {
+        retryAtMs = NEVER;
+        if (fresh) {
+            fresh = false;
+            phase = Phase.KEPT;
+            return steps(Do.KEEP_BOOT);
+        }
+        return setUpGuest(nowMs);
+    }
+
+    /** Continues after the cached boot has been saved. */
+    List<Step> bootCached(long nowMs) {
+        return phase == Phase.KEPT ? setUpGuest(nowMs) : steps();
+    }
+
+    private List<Step> setUpGuest(long nowMs) {
+        phase = prepares ? Phase.PREPARING : Phase.UP;
+        pingAtMs = nowMs + PING_INTERVAL_MS;
+        List<Step> steps = clone ? steps(Do.IDENTIFY, Do.SET_TIME) : steps(Do.SET_TIME);
+        if (prepares) {
+            steps.add(Do.PREPARE);
+            return steps;
+        }
+        return addReadySteps(steps, nowMs);
+    }
+
+    List<Step> prepared(long nowMs) {
+        phase = Phase.UP;
+        return addReadySteps(steps(), nowMs);
+    }
+
+    /** The main command must not run, because it would write to the root disk instead of the missing volume. */
+    List<Step> notPrepared(String why, int errno) {
+        return reportExit(why, NOT_STARTED_CODE, errno == 0 ? EIO : errno);
+    }
+
+    /** Adds the steps that follow once the guest is ready. */
+    private List<Step> addReadySteps(List<Step> steps, long nowMs) {
+        if (exitReported) {
+            return steps;
+        }
+        if (command) {
+            steps.add(Do.ASK_WORKLOAD);
+        } else {
+            expectCheck(nowMs);
+        }
+        return steps;
+    }
+
+    List<Step> notConnected(long nowMs) {
+        phase = Phase.RESTING;
+        retryAtMs = nowMs + delayMs;
+        delayMs = Math.min(2 * delayMs, LONGEST_DELAY_MS);
+        return steps();
+    }
+
+    List<Step> absent() {
+        phase = Phase.ABSENT;
+        return steps();
+    }
+
+    List<Step> lost(long nowMs) {
+        pingAtMs = NEVER;
+        pingUntilMs = NEVER;
+        if (checkUntilMs != NEVER) {
+            checkUntilMs = NEVER;
+            expectCheck(nowMs);
+        }
+        return notConnected(nowMs);
+    }
+
+    List<Step> workloadStatus(WorkloadStatus status, long nowMs) {
+        delayMs = FIRST_DELAY_MS;
+        return switch (status.state()) {
+            case NONE -> steps(Do.START_WORKLOAD);
+            case RUNNING -> workloadRuns(nowMs);
+            case EXITED -> exited(status.exit());
+        };
+    }
+
+    List<Step> workloadRuns(long nowMs) {
+        expectCheck(nowMs);
+        return steps(Do.FOLLOW);
+    }
+
+    List<Step> workloadNotStarted(String why, int errno, long nowMs) {
+        return switch (errno) {
+            case EBUSY -> workloadRuns(nowMs);
+            case ENOENT -> reportExit("cannot start the command: " + why, NOT_FOUND_CODE, errno);
+            case EACCES -> reportExit("cannot start the command: " + why, NOT_EXECUTABLE_CODE, errno);
+            default -> reportExit("cannot start the command: " + why, NOT_STARTED_CODE, errno);
+        };
+    }
+
+    List<Step> exited(ExitStatus status) {
+        return reportExit("the command exited with code " + status.code(), status.code(), 0);
+    }
+
+    /** The agent sent an unexpected response. Reconnecting may help. */
+    List<Step> protocolError() {
+        return steps(Do.CLOSE);
+    }
+
+    List<Step> pong(long nowMs) {
+        delayMs = FIRST_DELAY_MS;
+        pingUntilMs = NEVER;
+        pingAtMs = nowMs + PING_INTERVAL_MS;
+        return steps();
+    }
+
+    List<Step> checked(boolean good, long nowMs) {
+        if (checkUntilMs == NEVER) {
+            return steps(); // The check timed out and was already counted as failed.
+        }
+        count(good, nowMs);
+        return steps();
+    }
+
+    List<Step> wake(long nowMs) {
+        List<Step> steps = new ArrayList<>();
+        if (nowMs >= retryAtMs) {
+            retryAtMs = NEVER;
+            phase = Phase.CONNECTING;
+            steps.add(Do.CONNECT);
+        }
+        if (nowMs >= pingUntilMs) {
+            pingUntilMs = NEVER;
+            steps.add(Do.CLOSE);
+        }
+        if (nowMs >= pingAtMs) {
+            pingAtMs = NEVER;
+            pingUntilMs = nowMs + PING_TIMEOUT_MS;
+            steps.add(Do.PING);
+        }
+        if (nowMs >= checkUntilMs) {
+            count(false, nowMs);
+            steps.add(Do.STOP_CHECK);
+        }
+        if (nowMs >= checkAtMs && phase != Phase.UP) {
+            count(false, nowMs); // An unreachable agent counts as a failed check, since the guest may hang.
+        } else if (nowMs >= checkAtMs) {
+            checkAtMs = NEVER;
+            checkUntilMs = nowMs + check.timeoutS() * MS_PER_S;
+            steps.add(Do.CHECK_HEALTH);
+        }
+        return withReport(steps);
+    }
+
+    private void expectCheck(long nowMs) {
+        if (check != null) {
+            checkAtMs = nowMs + check.intervalS() * MS_PER_S;
+        }
+    }
+
+    private void count(boolean good, long nowMs) {
+        checkUntilMs = NEVER;
+        expectCheck(nowMs);
+        failures = good ? 0 : failures + 1;
+        if (good) {
+            health = GuestStatus.HEALTHY;
+        } else if (failures >= check.retries()) {
+            health = GuestStatus.UNHEALTHY;
+        }
+    }
+
+    private List<Step> reportExit(String reason, int code, int errno) {
+        if (exitReported) {
+            return steps();
+        }
+        exitReported = true;
+        checkAtMs = NEVER;
+        checkUntilMs = NEVER;
+        List<Step> steps = steps();
+        steps.add(new Exit(reason, code, errno));
+        return steps;
+    }
+
+    private List<Step> steps(Step... steps) {
+        return withReport(new ArrayList<>(List.of(steps)));
+    }
+
+    private List<Step> withReport(List<Step> steps) {
+        GuestStatus now = new GuestStatus(phase == Phase.UP, health);
+        if (!now.equals(reported)) {
+            reported = now;
+            steps.add(new Report(now));
+        }
+        return steps;
+    }
+}

@@ -1,0 +1,74 @@
+package dev.stardust.vm.guest;
+
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.device.Nic;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.Iterator;
+import java.util.List;
+
+/**
+ * The MAC addresses and the IP configuration that a host has assigned to a guest's network interfaces.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param macs the MAC addresses, in interface order
+ * @param address the IP configuration of the first interface, in the guest agent's format; null if the guest keeps
+ *     its IP addresses
+ */
+public record GuestAddresses(List<String> macs, String address) {
+    /** The guest's address, gateway and name server on QEMU's user network. */
+    public static final String QEMU_ADDRESS = "10.0.2.15/24,10.0.2.2,10.0.2.3";
+
+    /** The guest gets its address by DHCP. */
+    public static final String DHCP = "dhcp";
+
+    private static final int MAC_DIGITS = 12;
+
+    /** For a guest that shares no network with other VMs. */
+    public static final GuestAddresses NONE = new GuestAddresses(List.of(), null);
+
+    public GuestAddresses {
+        macs = List.copyOf(macs);
+    }
+
+    /**
+     * The MAC address of an interface on QEMU's user network. It follows from the VM's id, so it is the same on every
+     * host.
+     */
+    public static String userMac(ResolvedSpec spec, int index) {
+        ResolvedSpec.Nic nic = spec.networks().get(index);
+        if (nic.mac() != null || spec.id() == null) {
+            return Nic.madeUp(index, nic.mac(), nic.mtu(), List.of()).mac();
+        }
+        byte[] mac = HexFormat.of().parseHex(Sha256.of(spec.id() + "/" + index), 0, MAC_DIGITS);
+        mac[0] = 2; // Unicast, locally administered.
+        return HexFormat.ofDelimiter(":").formatHex(mac);
+    }
+
+    /** The leading MAC addresses that are on QEMU's user network, where a copy keeps its IP address. */
+    List<String> userMacs() {
+        return address == null ? macs : macs.subList(0, address.equals(QEMU_ADDRESS) ? 1 : 0);
+    }
+
+    /** Adds the NAT interfaces of a VM on QEMU. QEMU provides these itself, so the host knows only the bridged ones. */
+    public GuestAddresses withUserNetworks(ResolvedSpec spec) {
+        if (spec.id() == null && macs.isEmpty()) {
+            return this;
+        }
+        List<String> all = new ArrayList<>();
+        Iterator<String> bridged = macs.iterator();
+        for (ResolvedSpec.Nic nic : spec.networks()) {
+            if (nic.bridge() == null) {
+                all.add(userMac(spec, all.size()));
+            } else if (bridged.hasNext()) {
+                all.add(bridged.next());
+            } else {
+                break;
+            }
+        }
+        boolean natFirst = !macs.isEmpty() && spec.networks().get(0).bridge() == null;
+        return new GuestAddresses(all, natFirst ? QEMU_ADDRESS : address);
+    }
+}

@@ -1,0 +1,514 @@
+package dev.stardust.vm.guest;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.agent.AgentException;
+import dev.stardust.vm.agent.Execution;
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.HealthCheck;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Workload;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a connection to the guest agent of every running VM on this host. {@link AgentSupervisor} makes the decisions,
+ * and this class performs them. All state is confined to one thread, and no method blocks.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class GuestAgents {
+    private static final Logger LOG = LoggerFactory.getLogger(GuestAgents.class);
+
+    /** The terminal size until an attached client reports its own. */
+    private static final GuestCommand.TerminalSize TERMINAL = new GuestCommand.TerminalSize(80, 24);
+
+    /** Receives guest events. Called on the event loop, so it must not block. */
+    public interface Listener {
+        /** The guest's readiness or health has changed. */
+        void statusChanged(String vm, GuestStatus view);
+
+        /** The VM's main command has exited or could not be started. */
+        void commandEnded(String vm, String reason, int code);
+    }
+
+    /** Gets the chance to cache a guest's boot. */
+    public interface BootListener {
+        /** Called when the agent of a booted guest first responds. The guest's setup waits for the returned stage. */
+        CompletionStage<Void> agentResponded(String vm);
+    }
+
+    private static final class Guest {
+        private final String vm;
+        private final ResolvedSpec spec;
+        private final GuestAddresses network;
+        private final AgentSupervisor supervisor;
+        private GuestAgent agent;
+        private long connection;
+        private boolean workloadKnown;
+        private CommandException notStarted;
+        private Execution check;
+        private long wakeAtMs = Long.MAX_VALUE;
+
+        Guest(String vm, ResolvedSpec spec, GuestAddresses network) {
+            Workload workload = spec.workload();
+            this.vm = vm;
+            this.spec = spec;
+            this.network = network;
+            this.supervisor = new AgentSupervisor(
+                    !StartSource.of(spec).isColdBoot(),
+                    GuestConfiguration.needsPreparation(spec),
+                    workload != null && !workload.command().isEmpty(),
+                    workload == null ? null : workload.health());
+        }
+    }
+
+    /** A caller that waits for an agent. */
+    private record Waiter(boolean workload, CompletableFuture<GuestAgent> agent) {}
+
+    private final Path vmsDir;
+    private final BootListener boots;
+    private final Executor loop;
+    private final Executor threads;
+    private final LongSupplier clockMs;
+
+    // Confined to the event loop.
+    private final Map<String, Guest> guests = new HashMap<>();
+    private final Map<String, List<Waiter>> waiters = new HashMap<>();
+    private Listener listener = new Listener() {
+        @Override
+        public void statusChanged(String vm, GuestStatus view) {
+            LOG.debug("no listener for the status of guest {}: {}", vm, view);
+        }
+
+        @Override
+        public void commandEnded(String vm, String reason, int code) {
+            LOG.debug("no listener for the exit of VM {}: {}", vm, reason);
+        }
+    };
+
+    /**
+     * Creates a manager without connections.
+     *
+     * @param boots is notified when an agent responds for the first time
+     * @param loop the single thread that owns all state
+     * @param threads executor for blocking file and socket calls
+     * @param clockMs a monotonic clock
+     */
+    GuestAgents(Path vmsDir, BootListener boots, Executor loop, Executor threads, LongSupplier clockMs) {
+        this.vmsDir = vmsDir;
+        this.boots = boots;
+        this.loop = loop;
+        this.threads = threads;
+        this.clockMs = clockMs;
+    }
+
+    public void setListener(Listener told) {
+        loop.execute(() -> listener = told);
+    }
+
+    /**
+     * Starts to manage the agent of a running VM. A repeated call only reports the guest's status to the listener
+     * again.
+     *
+     * @param network the interfaces that the host created for the VM
+     */
+    public void vmRunning(String vm, ResolvedSpec spec, GuestAddresses network) {
+        loop.execute(() -> {
+            Guest known = guests.get(vm);
+            if (known != null) {
+                listener.statusChanged(vm, known.supervisor.view());
+                return;
+            }
+            Guest guest = new Guest(vm, spec, network);
+            guests.put(vm, guest);
+            perform(guest, guest.supervisor.begin());
+        });
+    }
+
+    /**
+     * Closes the agent connection of a VM that is not running on this host.
+     *
+     * @param why the error for callers that wait for its agent
+     */
+    public void vmStopped(String vm, String why) {
+        loop.execute(() -> {
+            Guest guest = guests.remove(vm);
+            if (guest != null && guest.agent != null) {
+                guest.agent.close();
+            }
+            fail(vm, true, new IOException(why));
+            fail(vm, false, new IOException(why));
+        });
+    }
+
+    /**
+     * Returns the agent of a running or starting VM as soon as it responds.
+     *
+     * @param workload whether to wait also until the VM's main command has started
+     * @param limitMs timeout in milliseconds
+     */
+    public CompletionStage<GuestAgent> agent(String vm, boolean workload, long limitMs) {
+        CompletableFuture<GuestAgent> agent = new CompletableFuture<>();
+        loop.execute(() -> {
+            waiters.computeIfAbsent(vm, name -> new ArrayList<>()).add(new Waiter(workload, agent));
+            Guest guest = guests.get(vm);
+            if (guest != null && workload && guest.notStarted != null) {
+                fail(vm, true, guest.notStarted);
+            } else if (guest != null) {
+                completeWaiters(guest);
+            }
+            later(limitMs, () -> {
+                waiters.computeIfPresent(vm, (name, all) -> {
+                    all.removeIf(waiter -> waiter.agent() == agent);
+                    return all.isEmpty() ? null : all;
+                });
+                agent.completeExceptionally(new IOException("the guest agent of VM " + vm
+                        + " does not respond. Run 'stardust logs " + vm + "' to see how far the guest has booted"));
+            });
+        });
+        return agent;
+    }
+
+    /**
+     * Asks a guest to shut down. Completes when the shutdown has begun, and fails if no agent is connected.
+     *
+     * @param patienceS grace period for the main command in seconds, or null for the VM's own setting
+     */
+    public CompletionStage<Void> shutDown(String vm, Integer patienceS) {
+        CompletableFuture<GuestSetup> setup = new CompletableFuture<>();
+        loop.execute(() -> {
+            Guest guest = guests.get(vm);
+            Workload workload = guest == null ? null : guest.spec.workload();
+            setup.complete(workload == null ? GuestSetup.NONE : workload.guest());
+        });
+        return connected(vm)
+                .thenCombine(
+                        setup,
+                        (agent, guest) ->
+                                agent.shutDown(patienceS == null ? guest.patienceS() : patienceS, guest.signal()))
+                .thenCompose(asked -> asked);
+    }
+
+    /** Returns the guest agent's metrics. Each name ends with its unit. Fails if no agent is connected. */
+    public CompletionStage<SortedMap<String, Long>> metrics(String vm) {
+        return connected(vm).thenCompose(GuestAgent::metrics);
+    }
+
+    private CompletionStage<GuestAgent> connected(String vm) {
+        CompletableFuture<GuestAgent> agent = new CompletableFuture<>();
+        loop.execute(() -> {
+            Guest guest = guests.get(vm);
+            if (guest == null || guest.agent == null) {
+                agent.completeExceptionally(new IOException("no guest agent responds in VM " + vm));
+            } else {
+                agent.complete(guest.agent);
+            }
+        });
+        return agent;
+    }
+
+    private void perform(Guest guest, List<AgentSupervisor.Step> steps) {
+        for (AgentSupervisor.Step step : steps) {
+            if (step instanceof AgentSupervisor.Do what) {
+                perform(guest, what);
+            } else if (step instanceof AgentSupervisor.Report tell) {
+                listener.statusChanged(guest.vm, tell.view());
+            } else if (step instanceof AgentSupervisor.Exit end) {
+                ended(guest, end);
+            }
+        }
+        completeWaiters(guest);
+        wakeLater(guest);
+    }
+
+    private void perform(Guest guest, AgentSupervisor.Do what) {
+        switch (what) {
+            case CONNECT -> connect(guest);
+            case CLOSE -> guest.agent.close();
+            case KEEP_BOOT ->
+                then(guest, boots.agentResponded(guest.vm), (done, failure) -> guest.supervisor.bootCached(now()));
+            case IDENTIFY -> {
+                if (StartSource.of(guest.spec) instanceof StartSource.Restore source) {
+                    GuestConfiguration.identify(guest.agent, guest.vm, guest.spec, source, guest.network);
+                }
+            }
+            case SET_TIME -> GuestConfiguration.setTime(guest.agent, guest.vm);
+            case PREPARE ->
+                then(
+                        guest,
+                        GuestConfiguration.prepare(guest.agent, guest.spec),
+                        (done, failure) -> prepared(guest, failure));
+            case ASK_WORKLOAD ->
+                then(
+                        guest,
+                        guest.agent.workloadStatus(),
+                        (status, failure) -> failure == null
+                                ? guest.supervisor.workloadStatus(status, now())
+                                : protocolError(guest, failure));
+            case START_WORKLOAD -> then(guest, startWorkload(guest), (done, failure) -> started(guest, failure));
+            case FOLLOW -> follow(guest);
+            case PING ->
+                then(
+                        guest,
+                        guest.agent.ping(),
+                        (done, failure) -> failure == null ? guest.supervisor.pong(now()) : List.of());
+            case CHECK_HEALTH -> check(guest);
+            case STOP_CHECK -> stopCheck(guest);
+        }
+    }
+
+    /** Passes the stage's result to the state machine, unless the connection has been replaced by then. */
+    private <T> void then(
+            Guest guest, CompletionStage<T> stage, BiFunction<T, Throwable, List<AgentSupervisor.Step>> event) {
+        long connection = guest.connection;
+        stage.whenComplete((value, failure) -> loop.execute(() -> {
+            if (guests.get(guest.vm) == guest && guest.connection == connection) {
+                perform(guest, event.apply(value, failure));
+            }
+        }));
+    }
+
+    private void connect(Guest guest) {
+        Path folder = vmsDir.resolve(guest.vm);
+        guest.connection++;
+        // QEMU creates an agent port for every VM, even for the test guest, which has no agent.
+        boolean deaf = guest.spec.hypervisor() == Hypervisor.QEMU && guest.spec.isTestGuest();
+        if (deaf || (guest.spec.linux() == null && !AgentConnector.existsIn(folder))) {
+            perform(guest, guest.supervisor.absent());
+            return;
+        }
+        CompletionStage<GuestAgent> connected = AgentConnector.connect(folder, guest.vm, threads);
+        connected.thenAccept(agent -> loop.execute(() -> {
+            if (guests.get(guest.vm) != guest) {
+                agent.close();
+            }
+        }));
+        then(
+                guest,
+                connected,
+                (agent, failure) -> failure == null ? onConnected(guest, agent) : onConnectFailed(guest, failure));
+    }
+
+    private List<AgentSupervisor.Step> onConnected(Guest guest, GuestAgent agent) {
+        LOG.info("connected to the guest agent of VM {}", guest.vm);
+        guest.agent = agent;
+        then(guest, agent.ended(), (done, failure) -> lost(guest));
+        return guest.supervisor.connected(now());
+    }
+
+    private List<AgentSupervisor.Step> onConnectFailed(Guest guest, Throwable failure) {
+        LOG.debug("the guest agent of VM {} does not respond", guest.vm, failure);
+        return guest.supervisor.notConnected(now());
+    }
+
+    private List<AgentSupervisor.Step> lost(Guest guest) {
+        LOG.info("lost the connection to the guest agent of VM {}", guest.vm);
+        guest.agent = null;
+        guest.check = null;
+        guest.workloadKnown = false;
+        return guest.supervisor.lost(now());
+    }
+
+    private static List<AgentSupervisor.Step> protocolError(Guest guest, Throwable failure) {
+        LOG.warn("unexpected response from the guest agent of VM {}: {}", guest.vm, Causes.text(failure));
+        return guest.supervisor.protocolError();
+    }
+
+    private List<AgentSupervisor.Step> prepared(Guest guest, Throwable failure) {
+        if (failure == null) {
+            return guest.supervisor.prepared(now());
+        }
+        // If the connection was lost, the next connection repeats the setup.
+        then(
+                guest,
+                guest.agent.ping(),
+                (done, lost) ->
+                        lost == null ? guest.supervisor.notPrepared(Causes.text(failure), errno(failure)) : List.of());
+        return List.of();
+    }
+
+    private static int errno(Throwable failure) {
+        return Causes.of(failure) instanceof AgentException e ? e.errno() : 0;
+    }
+
+    private CompletionStage<Void> startWorkload(Guest guest) {
+        Workload workload = guest.spec.workload();
+        GuestAgent agent = guest.agent;
+        return CompletableFuture.supplyAsync(() -> SecretFiles.read(workload), threads)
+                .thenCompose(secrets -> agent.startWorkload(
+                        new GuestCommand(
+                                workload.command(),
+                                workload.variables(),
+                                workload.folder(),
+                                workload.user(),
+                                workload.terminal() ? TERMINAL : null,
+                                workload.input()),
+                        secrets))
+                .thenAccept(pid -> LOG.info("the main command of VM {} is running with pid {}", guest.vm, pid));
+    }
+
+    private List<AgentSupervisor.Step> started(Guest guest, Throwable failure) {
+        if (failure == null) {
+            return guest.supervisor.workloadRuns(now());
+        }
+        int errno = errno(failure);
+        // If the connection was lost, the next connection asks whether the command has started.
+        then(
+                guest,
+                guest.agent.ping(),
+                (done, lost) -> lost == null
+                        ? guest.supervisor.workloadNotStarted(Causes.text(failure), errno, now())
+                        : List.of());
+        return List.of();
+    }
+
+    private void follow(Guest guest) {
+        guest.workloadKnown = true;
+        DiscardedOutput drain = new DiscardedOutput();
+        CompletionStage<Execution> attached = guest.agent.attach(drain);
+        then(guest, attached, (execution, failure) -> {
+            if (failure != null) {
+                return protocolError(guest, failure);
+            }
+            drain.attach(execution);
+            // A lost connection is reported separately.
+            then(guest, execution.exit(), (status, lost) -> lost == null ? guest.supervisor.exited(status) : List.of());
+            return List.of();
+        });
+    }
+
+    private void check(Guest guest) {
+        DiscardedOutput drain = new DiscardedOutput();
+        then(guest, guest.agent.start(healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
+            if (failure != null) {
+                return guest.supervisor.checked(false, now());
+            }
+            guest.check = drain.attach(execution);
+            then(
+                    guest,
+                    execution.exit(),
+                    (status, lost) -> guest.check == execution
+                            ? guest.supervisor.checked(lost == null && status.code() == 0, now())
+                            : List.of());
+            return List.of();
+        });
+    }
+
+    /**
+     * A check runs like the workload. The built-in probes run as root, because another user may not start the agent.
+     */
+    static GuestCommand healthCommand(Workload workload) {
+        List<String> command = workload.health().command();
+        return command.get(0).equals(HealthCheck.BUILT_IN)
+                ? GuestCommand.of(command.toArray(String[]::new))
+                : new GuestCommand(command, workload.variables(), workload.folder(), workload.user(), null, false);
+    }
+
+    private static void stopCheck(Guest guest) {
+        if (guest.check != null) {
+            Execution stuck = guest.check;
+            guest.check = null;
+            stuck.kill();
+        }
+    }
+
+    private void ended(Guest guest, AgentSupervisor.Exit end) {
+        LOG.info("VM {}: {}", guest.vm, end.reason());
+        if (end.errno() == 0 && guest.supervisor.isUp()) {
+            guest.workloadKnown = true;
+            completeWaiters(guest);
+        } else {
+            guest.notStarted = new CommandException(end.reason(), end.code());
+            fail(guest.vm, true, guest.notStarted);
+        }
+        listener.commandEnded(guest.vm, end.reason(), end.code());
+    }
+
+    /** Completes or fails the waiting callers whose outcome is known by now. */
+    private void completeWaiters(Guest guest) {
+        if (guest.supervisor.isAbsent()) {
+            IOException none = new IOException("VM " + guest.vm
+                    + " has no guest agent: it was not started from an image that includes one, and it has no"
+                    + " vsock device");
+            fail(guest.vm, true, none);
+            fail(guest.vm, false, none);
+        } else if (!guest.supervisor.hasCommand()) {
+            fail(guest.vm, true, new IOException("VM " + guest.vm + " has no main command"));
+        }
+        if (guest.supervisor.isUp()) {
+            takeWaiters(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
+            if (guest.workloadKnown) {
+                takeWaiters(guest.vm, true).forEach(waiter -> waiter.complete(guest.agent));
+            }
+        }
+    }
+
+    private void fail(String vm, boolean workload, IOException why) {
+        takeWaiters(vm, workload).forEach(waiter -> waiter.completeExceptionally(why));
+    }
+
+    private List<CompletableFuture<GuestAgent>> takeWaiters(String vm, boolean workload) {
+        List<CompletableFuture<GuestAgent>> taken = new ArrayList<>();
+        List<Waiter> all = waiters.getOrDefault(vm, List.of());
+        for (Iterator<Waiter> each = all.iterator(); each.hasNext(); ) {
+            Waiter waiter = each.next();
+            if (waiter.workload() == workload) {
+                taken.add(waiter.agent());
+                each.remove();
+            }
+        }
+        if (all.isEmpty()) {
+            waiters.remove(vm);
+        }
+        return taken;
+    }
+
+    private void wakeLater(Guest guest) {
+        long atMs = guest.supervisor.wakeAtMs();
+        if (atMs >= guest.wakeAtMs && guest.wakeAtMs > now()) {
+            return; // An earlier wake-up is already scheduled.
+        }
+        guest.wakeAtMs = atMs;
+        if (atMs != Long.MAX_VALUE) {
+            later(Math.max(0, atMs - now()), () -> wake(guest, atMs));
+        }
+    }
+
+    private void wake(Guest guest, long atMs) {
+        if (guests.get(guest.vm) == guest && guest.wakeAtMs == atMs) {
+            guest.wakeAtMs = Long.MAX_VALUE;
+            perform(guest, guest.supervisor.wake(now()));
+        }
+    }
+
+    private void later(long delayMs, Runnable task) {
+        CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS, loop).execute(task);
+    }
+
+    private long now() {
+        return clockMs.getAsLong();
+    }
+
+    /** Closes all connections. */
+    void close() {
+        List.copyOf(guests.keySet()).forEach(vm -> vmStopped(vm, "the node is shutting down"));
+    }
+}

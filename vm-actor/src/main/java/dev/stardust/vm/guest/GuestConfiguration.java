@@ -1,0 +1,129 @@
+package dev.stardust.vm.guest;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.agent.AgentException;
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.folder.HostFolders;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.Workload;
+import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Configures a guest through its agent: identity, clock, mounts and the other guest settings. */
+final class GuestConfiguration {
+    private static final Logger LOG = LoggerFactory.getLogger(GuestConfiguration.class);
+    private static final int SEED_BYTES = 64;
+    private static final int IDENTITY_DIGITS = 32;
+
+    private GuestConfiguration() {}
+
+    /**
+     * Gives a clone its own machine id, host name and addresses. The id is stable, so a migration does not change it. A
+     * VM that was restored from its own snapshot keeps its identity and only gets a new random seed.
+     */
+    static void identify(
+            GuestAgent agent, String vm, ResolvedSpec spec, StartSource.Restore source, GuestAddresses network) {
+        byte[] seed = new byte[SEED_BYTES];
+        new SecureRandom().nextBytes(seed);
+        CompletionStage<Void> identified = source.origin() == StartSource.Origin.SAME_VM
+                ? agent.stir(seed)
+                : withAddresses(
+                        agent.newIdentity(machineId(vm, spec, source.saved()), spec.hostName(), seed), agent, network);
+        identified.whenComplete((done, failure) -> {
+            if (failure != null) {
+                LOG.warn("cannot give the cloned VM {} its own identity: {}", vm, Causes.text(failure));
+            }
+        });
+    }
+
+    private static String machineId(String vm, ResolvedSpec spec, SavedState saved) {
+        byte[] origin = (saved.memory() + "/" + vm).getBytes(StandardCharsets.UTF_8);
+        return spec.id() != null ? spec.id() : Blake3.hash(origin).hex().substring(0, IDENTITY_DIGITS);
+    }
+
+    private static CompletionStage<Void> withAddresses(
+            CompletionStage<Void> named, GuestAgent agent, GuestAddresses network) {
+        if (network.macs().isEmpty()) {
+            return named;
+        }
+        CompletionStage<Void> all = named;
+        if (!network.userMacs().isEmpty()) {
+            all = all.thenCombine(agent.setMacs(network.userMacs()), (done, renewed) -> null);
+        }
+        if (network.address() != null) {
+            all = all.thenCombine(agent.newNetwork(network.macs(), network.address()), (done, renewed) -> null);
+        }
+        return all;
+    }
+
+    /** Returns whether the guest needs {@link #prepare} before its main command. */
+    static boolean needsPreparation(ResolvedSpec spec) {
+        return spec.extras().mounts() || asksAgent(spec.workload());
+    }
+
+    private static boolean asksAgent(Workload workload) {
+        return workload != null && workload.guest().asksAgent();
+    }
+
+    /** The guest's clock lags after a restore, a migration or a suspend. */
+    static void setTime(GuestAgent agent, String vm) {
+        agent.setTime(Instant.now()).whenComplete((done, failure) -> {
+            if (failure != null) {
+                LOG.info("cannot set the clock of VM {}: {}", vm, Causes.text(failure));
+            }
+        });
+    }
+
+    /** A volume or host directory to mount in the guest. */
+    private record Mount(String path, String what, Supplier<CompletionStage<Void>> work) {
+        CompletionStage<Void> make() {
+            String failed = "cannot mount " + what + " at " + path;
+            return work.get()
+                    .exceptionallyCompose(failure -> CompletableFuture.failedFuture(
+                            Causes.of(failure) instanceof AgentException e ? e.about(failed) : failure));
+        }
+    }
+
+    /** Mounts the volumes and host directories one by one, parents first, and then applies the other guest settings. */
+    static CompletionStage<Void> prepare(GuestAgent agent, ResolvedSpec spec) {
+        List<Mount> mounts = new ArrayList<>();
+        for (VolumeMount volume : spec.extras().volumes()) {
+            mounts.add(new Mount(
+                    volume.path(),
+                    "volume " + volume.name(),
+                    () -> agent.mountVolume(volume.serial(), volume.path(), volume.readOnly())));
+        }
+        List<FolderMount> folders = spec.extras().folders();
+        for (int i = 0; i < folders.size(); i++) {
+            FolderMount folder = folders.get(i);
+            String tag = HostFolders.tag(i);
+            mounts.add(new Mount(
+                    folder.path(),
+                    "host directory " + folder.folder(),
+                    () -> agent.mountFolder(tag, folder.path(), folder.readOnly())));
+        }
+        mounts.sort(Comparator.comparing(Mount::path));
+        CompletionStage<Void> mounted = CompletableFuture.completedFuture(null);
+        for (Mount mount : mounts) {
+            mounted = mounted.thenCompose(before -> mount.make());
+        }
+        Workload workload = spec.workload();
+        return asksAgent(workload)
+                ? mounted.thenCompose(done -> agent.setUp(workload.guest(), workload.folder()))
+                : mounted;
+    }
+}

@@ -1,0 +1,53 @@
+package dev.stardust.vm.guest;
+
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Warms up an emulated guest: runs the steps of a VM start once, so that QEMU has already translated that code when a
+ * real VM takes the guest over.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class GuestWarmUp {
+    private static final long LIMIT_S = 20;
+    private static final int SEED_BYTES = 64;
+
+    /** A no-op that exercises the code for starting a program from disk. An image may have no shell. */
+    private static final GuestCommand NOTHING = GuestCommand.of("/bin/sh", "-c", ":");
+
+    private GuestWarmUp() {}
+
+    /** Runs the warm-up in the guest of that directory. Completes when the agent connection is closed again. */
+    public static CompletionStage<?> run(Path folder, ResolvedSpec spec, Executor threads) {
+        String name = spec.name();
+        String id = UUID.randomUUID().toString().replace("-", "");
+        List<String> macs =
+                GuestAddresses.NONE.withUserNetworks(spec.withId(id)).macs();
+        byte[] seed = new byte[SEED_BYTES];
+        new SecureRandom().nextBytes(seed);
+        return AgentConnector.connect(folder, name, threads).thenCompose(agent -> agent.newIdentity(id, name, seed)
+                .thenCompose(named -> agent.setMacs(macs))
+                .thenCompose(addressed -> agent.setTime(Instant.now()))
+                .thenCompose(set -> command(agent))
+                .toCompletableFuture()
+                .orTimeout(LIMIT_S, TimeUnit.SECONDS)
+                .whenComplete((done, failure) -> agent.close()));
+    }
+
+    private static CompletionStage<?> command(GuestAgent agent) {
+        DiscardedOutput drain = new DiscardedOutput();
+        return agent.start(NOTHING, drain)
+                .thenCompose(execution -> drain.attach(execution).exit())
+                .exceptionallyCompose(failure -> agent.ping().thenApply(answers -> null));
+    }
+}

@@ -1,0 +1,161 @@
+package dev.stardust.vm.snapshot;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.LayerSealer;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Freezes the disks of a VM for a snapshot, and afterwards rebases them onto the new chunks or thaws them. Layers are
+ * numbered as in {@link DiskLayers}; 0 means that a disk was not frozen.
+ */
+final class FrozenDisks {
+    private static final Logger LOG = LoggerFactory.getLogger(FrozenDisks.class);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    /** A stopped machine releases its disks after a short delay. */
+    private static final long RELEASE_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
+
+    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private final HostDisks disks;
+    private final LayerSealer sealer;
+    private final ChunkNode chunks;
+    private final Executor blocking;
+
+    FrozenDisks(HostDisks disks, ChunkNode chunks, Executor blocking) {
+        this.disks = disks;
+        this.sealer = new LayerSealer(chunks);
+        this.chunks = chunks;
+        this.blocking = blocking;
+    }
+
+    /** Asks the worker to create the next layers before the pause. If this fails, it creates them during the pause. */
+    static CompletionStage<?> prepare(RemoteMachine machine) {
+        return machine.request(DiskOps.PREPARE, Map.of(), TIMEOUT).exceptionally(failure -> null);
+    }
+
+    /** Flushes the frozen layers so that they can be read. A machine that has exited needs no flush. */
+    static CompletionStage<?> flush(RemoteMachine machine) {
+        return machine.request(DiskOps.FLUSH, Map.of(), TIMEOUT).exceptionally(failure -> {
+            if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.NO_SUCH_VM) {
+                return null;
+            }
+            throw new CompletionException(failure);
+        });
+    }
+
+    /**
+     * Freezes the disk of a stopped VM, which may then start again. Returns the new layer, or 0 if the disk is
+     * unchanged.
+     */
+    int freeze(ResolvedSpec vm, int disk) throws IOException {
+        DiskLayers layers = disks.layers(vm, disk, 0);
+        if (!Files.exists(layers.delta())) {
+            return 0;
+        }
+        Manifest before = sealer.baseManifest(layers);
+        long endNs = System.nanoTime() + RELEASE_TIMEOUT_NS;
+        while (true) {
+            try (MachineDisk all =
+                    MachineDisk.open(layers, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.WRITE)) {
+                return all.freeze();
+            } catch (IOException e) {
+                if (System.nanoTime() > endNs) {
+                    throw e;
+                }
+                LockSupport.parkNanos(POLL_NS);
+            }
+        }
+    }
+
+    /** Hard-links the files below a layer into another directory. */
+    void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
+        DiskLayers frozen = disks.layers(vm, disk, layer).below(layer);
+        for (int n = 0; n <= frozen.top(); n++) {
+            for (Path file : List.of(frozen.extents(n), frozen.delta(n))) {
+                boolean map = file.equals(frozen.extents(n));
+                DiskLayers linked = HostDisks.layers(folder, disk);
+                if (Files.exists(file)) {
+                    Files.createLink(map ? linked.extents(n) : linked.delta(n), file);
+                }
+            }
+        }
+    }
+
+    /** Replaces the frozen layers with the new chunks. If this fails, the disk still works but uses more space. */
+    CompletionStage<?> rebase(ResolvedSpec vm, RemoteMachine machine, int[] layers, List<ChunkId> roots) {
+        return each(vm.name(), layers, disk -> CompletableFuture.runAsync(
+                        () -> {
+                            try {
+                                disks.rebaseLayer(vm, disk, layers[disk], roots.get(disk));
+                            } catch (IOException e) {
+                                throw new UncheckedIOException(e);
+                            }
+                        },
+                        blocking)
+                .thenCompose(made -> machine.request(DiskOps.REBASE, new DiskOps.Layer(disk, layers[disk]), TIMEOUT)));
+    }
+
+    /** Undoes the freeze after a failed snapshot. */
+    static CompletionStage<?> thaw(String vm, RemoteMachine machine, int[] layers) {
+        return each(vm, layers, disk -> machine.request(DiskOps.THAW, new DiskOps.Layer(disk, layers[disk]), TIMEOUT));
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        CompletionStage<?> of(int disk);
+    }
+
+    private static CompletionStage<?> each(String vm, int[] layers, Step step) {
+        CompletionStage<?> done = CompletableFuture.completedStage(null);
+        for (int i = 0; i < layers.length; i++) {
+            int disk = i;
+            if (layers[disk] > 0) {
+                done = done.thenCompose(before -> step.of(disk)).handle((all, failure) -> {
+                    if (failure != null && !isGone(Causes.of(failure))) {
+                        LOG.warn(
+                                "cannot merge the snapshot layer of disk {} of VM {}; the disk works but uses more space: {}",
+                                disk,
+                                vm,
+                                Causes.text(failure));
+                    }
+                    return null;
+                });
+            }
+        }
+        return done;
+    }
+
+    /** Returns whether the VM was removed in the meantime, which is common for VMs that run one short command. */
+    private static boolean isGone(Throwable cause) {
+        return cause instanceof NoSuchFileException
+                || cause.getCause() instanceof NoSuchFileException
+                || (cause instanceof WorkerException e && e.code() == WorkerException.Code.NO_SUCH_VM);
+    }
+}

@@ -1,0 +1,27 @@
+package dev.stardust.vm.snapshot;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * A snapshot whose chunks are stored.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param spec the VM's spec with the saved disks, volumes, memory and device state
+ * @param storedBytes bytes that were new to the chunk store
+ * @param pausedUs how long the guest was paused, in microseconds
+ */
+public record Snapshot(ResolvedSpec spec, long storedBytes, long pausedUs) {
+    /** Returns the manifests of the disks, then those of the volumes. A read-only volume has null. */
+    List<ChunkId> roots() {
+        Stream<String> disks = spec.disks().stream().map(ResolvedSpec.Disk::manifest);
+        Stream<String> volumes = spec.extras().volumes().stream().map(VolumeMount::content);
+        return Stream.concat(disks, volumes)
+                .map(id -> id == null ? null : ChunkId.ofHex(id))
+                .toList();
+    }
+}

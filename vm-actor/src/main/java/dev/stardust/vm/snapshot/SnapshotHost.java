@@ -1,0 +1,25 @@
+package dev.stardust.vm.snapshot;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.nio.file.Path;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The facts about a host's VMs that the {@link Snapshotter} needs.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public interface SnapshotHost {
+    /** Returns the spec with the network addresses and the hypervisor that this host assigned. */
+    ResolvedSpec assigned(ResolvedSpec vm);
+
+    /** Returns whether the machine is the source of a migration. */
+    boolean isMigrating(RemoteMachine machine);
+
+    /** Completes when the VM's whole memory is on this host. */
+    CompletionStage<Void> memoryComplete(ResolvedSpec vm);
+
+    /** Returns the path of the VM's serial log. */
+    Path serialLog(String vm);
+}

@@ -1,0 +1,73 @@
+package dev.stardust.vm.snapshot;
+
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/** Runs the snapshots of each VM one at a time, and holds back garbage collection while any is queued. Thread-safe. */
+final class SnapshotQueue {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    private final ChunkNode chunks;
+
+    /** By VM name: completes when the last queued snapshot has released the VM's disks. */
+    private final Map<String, CompletableFuture<Void>> last = new ConcurrentHashMap<>();
+
+    SnapshotQueue(ChunkNode chunks) {
+        this.chunks = chunks;
+    }
+
+    /** One snapshot's place in the queue. */
+    final class Turn {
+        private final String vm;
+        private final CompletableFuture<Void> previous;
+        private final CompletableFuture<Void> finished = new CompletableFuture<>();
+
+        private Turn(String vm) {
+            this.vm = vm;
+            // Until the disks are rebased, the new chunks may be unreferenced. The lease keeps them from being
+            // collected.
+            var unused = finished.thenRun(chunks.store().lease()::close);
+            previous = Objects.requireNonNullElseGet(
+                    last.put(vm, finished), () -> CompletableFuture.completedFuture(null));
+        }
+
+        /** Completes when the earlier snapshots of the VM have finished, and fails if they take too long. */
+        CompletableFuture<Void> await() {
+            return previous.copy()
+                    .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                    .exceptionally(late -> {
+                        throw new ClusterException(
+                                ErrorCode.TIMEOUT,
+                                "an earlier snapshot of VM " + vm + " is still being saved. Try again later");
+                    });
+        }
+
+        /** Returns whether the earlier snapshots of the VM have finished. */
+        boolean isFirst() {
+            return previous.isDone();
+        }
+
+        /** A snapshot that timed out in the queue releases its turn only after the previous one has finished. */
+        void release() {
+            var unused = previous.thenRun(() -> {
+                last.remove(vm, finished);
+                finished.complete(null);
+            });
+        }
+    }
+
+    Turn enqueue(String vm) {
+        return new Turn(vm);
+    }
+
+    boolean isBusy(String vm) {
+        return last.containsKey(vm);
+    }
+}

@@ -1,0 +1,175 @@
+package dev.stardust.vm.snapshot;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.DiskData;
+import dev.stardust.chunk.manifest.ImageImporter;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.PageRuns;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.RawFile;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.chunk.volume.Sealer;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.MappedMemory;
+import dev.stardust.hypervisor.libc.OpenFlags;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.TouchedPages;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.LayerSealer;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Writes a snapshot's memory, device state, disks and volumes to the chunk store. Methods block. */
+final class SnapshotWriter {
+    private static final int THREADS = 2;
+
+    private final ChunkNode chunks;
+    private final SnapshotHost host;
+    private final HostDisks disks;
+    private final FrozenDisks frozen;
+    private final LayerSealer sealer;
+
+    SnapshotWriter(ChunkNode chunks, SnapshotHost host, HostDisks disks, FrozenDisks frozen) {
+        this.chunks = chunks;
+        this.host = host;
+        this.disks = disks;
+        this.frozen = frozen;
+        this.sealer = new LayerSealer(chunks);
+    }
+
+    /**
+     * Stores the disks of a stopped VM. All are frozen before the first is read, because the VM may be started at any
+     * time.
+     */
+    Snapshot writeStopped(ResolvedSpec vm, Keeping options) throws IOException {
+        CountingSink sink = new CountingSink(chunks.sink(options.level()));
+        List<Integer> layers = new ArrayList<>();
+        for (ResolvedSpec.Disk disk : vm.disks()) {
+            layers.add(disk.readOnly() ? 0 : frozen.freeze(vm, layers.size()));
+        }
+        for (VolumeMount volume : vm.extras().volumes()) {
+            layers.add(volume.readOnly() ? 0 : frozen.freeze(vm, layers.size()));
+        }
+        List<ResolvedSpec.Disk> saved = new ArrayList<>();
+        for (ResolvedSpec.Disk disk : vm.disks()) {
+            String now = sealAndRebase(vm, saved.size(), layers, sink);
+            saved.add(disk.savedAs(now == null ? disk.manifest() : now));
+        }
+        List<VolumeMount> volumes = new ArrayList<>();
+        for (VolumeMount volume : vm.extras().volumes()) {
+            String now = sealAndRebase(vm, saved.size() + volumes.size(), layers, sink);
+            volumes.add(now == null ? volume : volume.now(now));
+        }
+        return new Snapshot(host.assigned(vm).saved(saved, volumes, null, null), sink.storedBytes(), 0);
+    }
+
+    /**
+     * Stores a frozen disk as chunks and rebases the disk onto them. Returns the manifest, or null if the disk is
+     * unchanged.
+     */
+    private String sealAndRebase(ResolvedSpec vm, int disk, List<Integer> layers, ChunkSink sink) throws IOException {
+        int layer = layers.get(disk);
+        if (layer == 0) {
+            return null;
+        }
+        ChunkId now = sealer.seal(disks.layers(vm, disk, layer).below(layer), sink);
+        sink.sync();
+        disks.rebaseLayer(vm, disk, layer, now);
+        return now.hex();
+    }
+
+    /** Stores what the worker of a running VM has exported. */
+    Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options) throws IOException {
+        CountingSink sink = new CountingSink(chunks.sink(options.level()));
+        String memory = options.disksAlone()
+                ? null
+                : ManifestStore.write(memory(export, vm.memoryMib(), sink), sink)
+                        .hex();
+        String state = options.disksAlone() && options.devices() == null ? null : state(export, vm, sink);
+        List<ResolvedSpec.Disk> made = new ArrayList<>();
+        for (int i = 0; i < vm.disks().size(); i++) {
+            ResolvedSpec.Disk disk = vm.disks().get(i);
+            made.add(disk.savedAs(disk(vm, i, export, sink).hex()));
+        }
+        List<VolumeMount> volumes = new ArrayList<>();
+        for (VolumeMount volume : vm.extras().volumes()) {
+            int index = made.size() + volumes.size();
+            volumes.add(
+                    volume.readOnly()
+                            ? volume
+                            : volume.now(sealer.seal(HostDisks.layers(export.folder(), index), sink)
+                                    .hex()));
+        }
+        sink.sync();
+        ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state);
+        return new Snapshot(now, sink.storedBytes(), export.pausedUs());
+    }
+
+    /**
+     * The device state of Stardust's own VMM fits in one chunk. QEMU's state is larger and is stored as a file with a
+     * manifest.
+     */
+    private String state(Export export, ResolvedSpec vm, ChunkSink sink) throws IOException {
+        byte[] state = export.state().bytes();
+        if (host.assigned(vm).hypervisor() == Hypervisor.QEMU) {
+            Path file = Files.write(export.folder().resolve("state"), state);
+            try (DiskData data = RawFile.ofFile(file)) {
+                return new ImageImporter(sink)
+                        .importImage(data, false, Progress.NONE)
+                        .root()
+                        .hex();
+            }
+        }
+        ChunkId id = Blake3.hash(state);
+        sink.put(id, direct(state));
+        return id.hex();
+    }
+
+    private static Manifest memory(Export export, int memoryMib, ChunkSink sink) throws IOException {
+        long length = (long) memoryMib << 20;
+        int fd = Libc.open(export.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
+        try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
+            DirtyBitmap data = DirtyBitmap.forBytes(length);
+            TouchedPages.ofFile(fd, length, data);
+            return PageRuns.store(mapped.address(), length, data::get, sink, THREADS);
+        } finally {
+            Libc.C.close(fd);
+        }
+    }
+
+    private ChunkId disk(ResolvedSpec vm, int index, Export export, ChunkSink sink) throws IOException {
+        ResolvedSpec.Disk spec = vm.disks().get(index);
+        ChunkId root = ChunkId.ofHex(spec.manifest());
+        if (spec.readOnly()) {
+            return root;
+        }
+        RingTier ring = chunks.tier();
+        if (export.layers() == null) {
+            Manifest before = ManifestStore.read(root, ring);
+            Path delta = export.folder().resolve("disk-" + index + ".delta");
+            try (DeltaVolume disk = DeltaVolume.open(delta, ManifestVolume.of(before, ring), root)) {
+                return ManifestStore.write(Sealer.seal(before, disk, sink, THREADS), sink);
+            }
+        }
+        return sealer.seal(HostDisks.layers(export.folder(), index), sink);
+    }
+
+    private static ByteBuffer direct(byte[] bytes) {
+        return ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
+    }
+}

@@ -1,0 +1,232 @@
+package dev.stardust.vm.snapshot;
+
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.machine.MachineState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.start.BlockingTasks;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.start.VmDirectories;
+import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Saves VMs to the cluster's chunk store. While the guest is paused, its worker writes out the RAM and
+ * freezes the disks. Both are turned into chunks after the guest has resumed. Snapshots of one VM run one at a time.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class Snapshotter {
+    private static final Logger LOG = LoggerFactory.getLogger(Snapshotter.class);
+    private static final Duration EXPORT_TIMEOUT = Duration.ofMinutes(2);
+    private static final int SLOW_DISK_MIB_PER_S = 32;
+
+    private final Path data;
+
+    private final SnapshotHost host;
+    private final VmDirectories directories;
+    private final Executor blocking;
+    private final FrozenDisks disks;
+    private final SnapshotQueue queue;
+    private final SnapshotTrigger trigger;
+    private final SnapshotWriter writer;
+
+    /** By VM name: completes when the guest, which is paused or about to be, has resumed. */
+    private final Map<String, CompletableFuture<Void>> paused = new ConcurrentHashMap<>();
+
+    /** Creates a snapshotter for the node with the data directory {@code data}. */
+    public Snapshotter(Path data, ChunkNode chunks, SnapshotHost host, HostDisks hostDisks, Executor blocking) {
+        this.data = data;
+        this.host = host;
+        this.directories = hostDisks.directories();
+        this.blocking = blocking;
+        this.disks = new FrozenDisks(hostDisks, chunks, blocking);
+        this.queue = new SnapshotQueue(chunks);
+        this.trigger = new SnapshotTrigger(host, blocking);
+        this.writer = new SnapshotWriter(chunks, host, hostDisks, disks);
+    }
+
+    /** Snapshots a running VM. */
+    public CompletionStage<Snapshot> save(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
+        SnapshotQueue.Turn turn = queue.enqueue(vm.name());
+        CompletionStage<Export> export = turn.await()
+                .thenCompose(first -> trigger.await(vm.name(), machine, hooks))
+                .thenCompose(ready -> host.memoryComplete(vm))
+                .thenCompose(complete -> FrozenDisks.prepare(machine))
+                // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
+                .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
+                .thenCompose(flushed -> capture(vm, machine, hooks, options));
+        CompletionStage<Snapshot> saved = export.thenCompose(files ->
+                        files.layers() == null ? CompletableFuture.completedStage(files) : flushed(machine, files))
+                .thenApplyAsync(files -> store(vm, files, options), blocking);
+        // The caller gets the result before the disks are rebased onto the new chunks, or thawed after a failure.
+        saved.handle((done, failure) -> export.thenCompose(files -> rebaseOrThaw(vm, machine, files, done)))
+                .thenCompose(stage -> stage)
+                .whenCompleteAsync(
+                        (all, failure) -> {
+                            if (turn.isFirst()) {
+                                delete(folder(vm.name()));
+                            }
+                            export.thenAccept(files -> delete(files.folder()));
+                            turn.release();
+                        },
+                        blocking);
+        return saved;
+    }
+
+    private Snapshot store(ResolvedSpec vm, Export export, Keeping options) {
+        try {
+            return writer.writeExported(vm, export, options);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot store the snapshot: " + e.getMessage(), e);
+        }
+    }
+
+    /** Returns whether a snapshot of the VM is running or waiting. */
+    public boolean isBusy(String vm) {
+        return queue.isBusy(vm);
+    }
+
+    /** Completes when no snapshot holds the VM paused. */
+    public CompletionStage<Void> resumed(String vm) {
+        return paused.getOrDefault(vm, CompletableFuture.completedFuture(null));
+    }
+
+    /**
+     * A snapshot and a migration both pause the guest, and one would resume it during the other's pause. So they
+     * exclude each other.
+     */
+    private CompletionStage<Export> capture(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
+        CompletableFuture<Void> resumed = new CompletableFuture<>();
+        paused.put(vm.name(), resumed);
+        CompletionStage<Export> export = host.isMigrating(machine)
+                ? CompletableFuture.failedStage(new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "VM " + vm.name() + " is migrating. Try again when the migration has finished"))
+                : precopy(vm, machine, options)
+                        .thenCompose(done -> hooks.beforePause().get())
+                        .thenCompose(done -> export(vm, machine, hooks, options))
+                        .handle((exported, failure) -> releaseExport(machine)
+                                .thenCompose(done -> failure == null
+                                        ? CompletableFuture.completedStage(exported)
+                                        : CompletableFuture.<Export>failedStage(failure)))
+                        .thenCompose(stage -> stage);
+        return export.whenComplete((done, failure) -> {
+                    paused.remove(vm.name(), resumed);
+                    resumed.complete(null);
+                })
+                .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
+                .whenComplete((done, failure) -> hooks.detached().run());
+    }
+
+    /** Tells the worker to release the resources that it used to write out the memory. */
+    public static CompletionStage<?> releaseExport(RemoteMachine machine) {
+        return machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT).exceptionally(ofOlderWorker -> null);
+    }
+
+    private static CompletionStage<Export> flushed(RemoteMachine machine, Export export) {
+        return FrozenDisks.flush(machine).thenApply(done -> export);
+    }
+
+    private CompletionStage<?> rebaseOrThaw(ResolvedSpec vm, RemoteMachine machine, Export export, Snapshot saved) {
+        if (export.layers() == null) {
+            return CompletableFuture.completedStage(null);
+        }
+        return saved == null
+                ? FrozenDisks.thaw(vm.name(), machine, export.layers())
+                : disks.rebase(vm, machine, export.layers(), saved.roots());
+    }
+
+    /** Writes out memory before the pause. An older worker cannot, and writes all of it during the pause. */
+    private CompletionStage<?> precopy(ResolvedSpec vm, RemoteMachine machine, Keeping options) {
+        if (options.disksAlone()) {
+            return CompletableFuture.completedStage(null);
+        }
+        return machine.request(
+                        BaseExport.AHEAD, Map.of("folder", folder(vm.name()).toString()), exportTimeout(vm))
+                .exceptionally(failure -> null);
+    }
+
+    private static Duration exportTimeout(ResolvedSpec vm) {
+        return EXPORT_TIMEOUT.plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S);
+    }
+
+    /** The guest is paused only while its worker writes out the remaining pages. */
+    private CompletionStage<Export> export(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
+        Path folder = folder(vm.name());
+        return SnapshotPause.take(machine, folder, DataLayout.segments(data), options.disksAlone(), exportTimeout(vm))
+                .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {
+                    if (failure != null) {
+                        throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);
+                    }
+                    return new Export(folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
+                }))
+                .thenCompose(stage -> stage);
+    }
+
+    /** Snapshots the disks of a stopped VM. The VM may be started in the meantime. */
+    public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, Keeping options) {
+        SnapshotQueue.Turn turn = queue.enqueue(vm.name());
+        return turn.await()
+                .thenCompose(first -> new BlockingTasks(blocking).get(() -> writer.writeStopped(vm, options)))
+                .whenComplete((done, failure) -> turn.release());
+    }
+
+    /**
+     * Moves the exported files and links the frozen layers out of the VM's directory, so that they survive the VM's
+     * removal.
+     */
+    private CompletionStage<Export> moveOutOfVm(ResolvedSpec vm, RemoteMachine machine, Export export) {
+        Path safe = DataLayout.temporary(data).resolve("kept-" + UUID.randomUUID());
+        try {
+            Files.createDirectories(safe.getParent());
+            Files.move(export.folder(), safe);
+            for (int i = 0; export.layers() != null && i < export.layers().length; i++) {
+                if (export.layers()[i] > 0) {
+                    disks.link(vm, i, export.layers()[i], safe);
+                }
+            }
+            return CompletableFuture.completedStage(
+                    new Export(safe, export.state(), export.layers(), export.pausedUs()));
+        } catch (IOException e) {
+            delete(safe);
+            CompletionStage<?> thawed = export.layers() == null
+                    ? CompletableFuture.completedStage(null)
+                    : FrozenDisks.thaw(vm.name(), machine, export.layers());
+            return thawed.thenApply(done -> {
+                throw new UncheckedIOException(
+                        "cannot store the snapshot of VM " + vm.name() + ": " + e.getMessage(), e);
+            });
+        }
+    }
+
+    private static void delete(Path folder) {
+        try {
+            FileTree.delete(folder);
+        } catch (IOException e) {
+            LOG.warn("cannot delete the temporary snapshot files in {}: {}", folder, e.getMessage());
+        }
+    }
+
+    private Path folder(String vm) {
+        return directories.of(vm).resolve("base");
+    }
+}

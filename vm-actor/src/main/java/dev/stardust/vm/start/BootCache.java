@@ -1,0 +1,85 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Looks up, adds and evicts the cached boots in the cluster state. Each is stored under its {@link BootKey}.
+ * Thread-safe.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class BootCache {
+    private static final Logger LOG = LoggerFactory.getLogger(BootCache.class);
+    private static final int MAX_ENTRIES = 64;
+
+    private final Catalog catalog;
+
+    public BootCache(Catalog catalog) {
+        this.catalog = catalog;
+    }
+
+    /**
+     * A guest that resumes a cached boot gets a new machine id and host keys. A moved or restored VM must keep those on
+     * its disks.
+     */
+    public static boolean mayShareBoot(Picture picture, String vm) {
+        return picture.find(Kind.VMS, vm).filter(entry -> entry.first() != null).isEmpty();
+    }
+
+    /** Returns the cached boot with that key, if there is one that may be used. Never fails. */
+    public Optional<SnapshotEntry> find(String key) {
+        try {
+            Picture picture = catalog.now();
+            return picture.keepsMemory().isPresent() ? Optional.empty() : picture.find(Kind.BOOTS, key);
+        } catch (RuntimeException e) {
+            LOG.info("cannot look up cached boots: {}", Causes.text(e));
+            return Optional.empty();
+        }
+    }
+
+    /** Returns whether the VM is removed when it exits (--rm). */
+    boolean isAutoRemoved(String vm) {
+        return catalog.now()
+                .find(Kind.VMS, vm)
+                .filter(entry -> entry.passing() != null)
+                .isPresent();
+    }
+
+    /** Deletes a cached boot that a VM failed to resume from, so that other VMs do not try it. */
+    void evict(String key) {
+        var unused = catalog.change(
+                "deleting a cached boot", picture -> new Change<>(List.of(), List.of(Kind.BOOTS.delete(key)), null));
+    }
+
+    /** Adds a snapshot as the cached boot for a key, and evicts the oldest entries beyond the limit. */
+    public CompletionStage<Void> add(String key, ResolvedSpec snapshot, long storedBytes, long pausedUs) {
+        // A cached boot keeps only the part of the spec that its VMs share.
+        ResolvedSpec shared = snapshot.bootAlone();
+        SnapshotEntry entry = new SnapshotEntry(shared, Instant.now().toString(), null, null, storedBytes, pausedUs);
+        return catalog.change("saving a cached boot", picture -> {
+            List<Op> then = new ArrayList<>(List.of(Kind.BOOTS.put(key, entry)));
+            Map<String, SnapshotEntry> all = picture.all(Kind.BOOTS);
+            all.entrySet().stream()
+                    .sorted(Comparator.comparing(boot -> boot.getValue().made()))
+                    .limit(Math.max(0, all.size() + 1 - MAX_ENTRIES))
+                    .forEach(old -> then.add(Kind.BOOTS.delete(old.getKey())));
+            return new Change<>(List.of(picture.unchanged(Kind.BOOTS, key)), then, null);
+        });
+    }
+}

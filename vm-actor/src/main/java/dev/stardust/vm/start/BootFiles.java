@@ -1,0 +1,122 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.boot.IsoBootConfig;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.disk.IsoVolume;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.StoredBootFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/** Prepares the kernel, initrd or BIOS that a VM boots, as files that its worker process can read. */
+final class BootFiles {
+    /** From the Debian package seabios. */
+    private static final String SEABIOS = "/usr/share/seabios/bios-256k.bin";
+
+    /** The least memory that Linux needs in addition to its kernel and initrd. */
+    private static final int LINUX_MIB = 16;
+
+    /** A larger kernel file contains symbols, which are not loaded. */
+    private static final long MAX_KERNEL_BYTES = 54 << 20;
+
+    private final LinuxFiles linuxFiles;
+    private final RingTier chunks;
+
+    /** @param linuxFolder directory for the kernels and initrds that VMs share */
+    BootFiles(Path linuxFolder, RingTier chunks) {
+        linuxFiles = new LinuxFiles(linuxFolder, chunks);
+        this.chunks = chunks;
+    }
+
+    /**
+     * Prepares the boot files of a VM.
+     *
+     * @param folder the VM's directory, which receives the files that are not shared
+     * @param address the address of the guest's first interface, in the guest agent's format
+     */
+    Boot prepare(ResolvedSpec spec, Path folder, String address) throws IOException {
+        Boot boot = spec.boot();
+        if (spec.linux() != null) {
+            return linux(spec, address);
+        }
+        if (boot.protocol() == BootSpec.Protocol.BIOS) {
+            return boot.withFiles(copied("BIOS", SEABIOS, folder), null);
+        }
+        if (boot.kernel() == null && spec.extras().cd() != null) {
+            return fromCd(spec, folder);
+        }
+        String kernel = boot.kernel() == null
+                ? TestGuestFile.extract(folder).toString()
+                : copied("kernel", boot.kernel(), folder);
+        List<Boot.Loaded> modules = new ArrayList<>();
+        for (Boot.Loaded module : boot.modules()) {
+            modules.add(new Boot.Loaded(copied("module-" + modules.size(), module.path(), folder), module.args()));
+        }
+        return boot.withModules(modules)
+                .withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
+    }
+
+    /** Boots the kernel of the VM's image. All VMs of the image share these files. */
+    private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
+        Path kernel = linuxFiles.kernel(spec.linux());
+        Path initrd = linuxFiles.initrd(spec.linux());
+        requireMemory(spec, Files.size(kernel), Files.size(initrd));
+        return Boot.of(kernel.toString(), KernelCommandLine.of(spec, address))
+                .withFiles(kernel.toString(), initrd.toString());
+    }
+
+    /** A guest without enough memory to unpack its kernel and initrd would panic after a few seconds. */
+    private static void requireMemory(ResolvedSpec spec, long kernelBytes, long initrdBytes) {
+        long leastMib = ((Math.min(kernelBytes, MAX_KERNEL_BYTES) + 2 * initrdBytes) >> 20) + LINUX_MIB;
+        if (spec.memoryMib() < leastMib) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + spec.name() + " has " + spec.memoryMib()
+                            + " MiB of memory, but its Linux kernel needs at least " + leastMib
+                            + " MiB to boot. Raise --memory");
+        }
+    }
+
+    private Boot fromCd(ResolvedSpec spec, Path folder) throws IOException {
+        Boot boot = spec.boot();
+        IsoBootConfig.Extracted found = IsoVolume.extract(
+                "the CD of VM " + spec.name(),
+                ManifestVolume.of(ManifestStore.read(ChunkId.ofHex(spec.extras().cd()), chunks), chunks),
+                boot.isoEntry(),
+                folder);
+        return boot.withFiles(found.kernel().toString(), Objects.toString(found.initrd(), null))
+                .withArgs(found.commandLine());
+    }
+
+    private String copied(String what, String file, Path folder) throws IOException {
+        Optional<StoredBootFile> stored = StoredBootFile.named(file);
+        if (stored.isPresent()) {
+            Path copy = folder.resolve(what);
+            Files.deleteIfExists(copy);
+            chunks.copy(ChunkId.ofHex(stored.get().manifest()), copy);
+            return copy.toString();
+        }
+        Path source = Path.of(file);
+        if (!Files.isReadable(source) || !Files.isRegularFile(source)) {
+            throw new IOException("cannot read " + what + " " + file + " on this host: "
+                    + (file.equals(SEABIOS)
+                            ? "install the package seabios"
+                            : "copy the file to the host that runs the VM"));
+        }
+        return Files.copy(source, folder.resolve(what), StandardCopyOption.REPLACE_EXISTING)
+                .toString();
+    }
+}

@@ -1,0 +1,94 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.hypervisor.libc.HostFacts;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ResolvedSpec.Nic;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.qemu.QemuSupport;
+import dev.stardust.vm.spec.FastBoot;
+import dev.stardust.vm.spec.Hypervisor;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Computes the cache key of a cached boot: a hash of everything that a Linux guest sees until its guest agent first
+ * responds. VMs with the same key can resume from the same cached boot.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class BootKey {
+    /** Increase this whenever the same spec starts to produce a different machine. */
+    private static final int VERSION = 1;
+
+    /** Boots cached under the name "kvm" saw an invariant TSC, and are not reused. */
+    private static final String OWN_MACHINE = "kvm-2";
+
+    private BootKey() {}
+
+    /** The hashed input. The component names are part of the key. */
+    private record Input(
+            int version,
+            String machine,
+            int memoryMib,
+            Object cpus,
+            String kernel,
+            String initrd,
+            String words,
+            List<String> disks,
+            List<Integer> networks,
+            Object devices) {}
+
+    /**
+     * Returns the VM's key, or empty if its boot cannot be shared, for example because it has volumes or a fixed
+     * address.
+     */
+    public static Optional<String> of(ResolvedSpec spec, HypervisorChoice hypervisors) throws IOException {
+        ImageLinux linux = spec.linux();
+        boolean qemu = linux != null && hypervisors.choose(spec) == Hypervisor.QEMU;
+        if (!StartSource.of(spec).isColdBoot()
+                || !HostSystem.IS_LINUX
+                || linux == null
+                || !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
+                || linux.initrd() != null
+                || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
+                || spec.extras().mounts()
+                || spec.extras().cd() != null
+                || (!qemu && KernelCommandLine.hasOwnAddress(spec))
+                || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {
+            return Optional.empty();
+        }
+        Input seen = new Input(
+                VERSION,
+                machine(qemu, hypervisors.qemu()),
+                spec.memoryMib(),
+                spec.cpus(),
+                linux.kernel().manifest(),
+                LinuxFiles.initrdName(linux),
+                KernelCommandLine.withoutIdentity(spec, spec.networks().isEmpty() ? null : GuestAddresses.QEMU_ADDRESS),
+                spec.disks().stream()
+                        .map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : ""))
+                        .toList(),
+                spec.networks().stream().map(Nic::mtu).toList(),
+                spec.extras());
+        return Optional.of(
+                Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
+    }
+
+    /** A guest that is not emulated sees the host's CPU, with the features that the host's kernel exposes. */
+    private static String machine(boolean ofQemu, QemuSupport qemu) throws IOException {
+        if (ofQemu && qemu.accelerator() == Accelerator.TCG) {
+            return qemu.machine();
+        }
+        return (ofQemu ? qemu.machine() : OWN_MACHINE) + "/" + System.getProperty("os.version") + "/"
+                + HostFacts.HERE.processor();
+    }
+}

@@ -1,0 +1,140 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.worker.FileTree;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.UUID;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
+
+/**
+ * Caches the kernels and initrds of Linux guests in the node's {@code boot} directory. Each file is built once for all
+ * VMs, appears atomically, and is named after its content. Not thread-safe.
+ */
+final class LinuxFiles {
+    private static final int ALIGNMENT = 4;
+    private static final int AGENT_ID_DIGITS = 16;
+    private static final String MODULES = "lib/modules/";
+
+    private final Path folder;
+    private final RingTier chunks;
+
+    LinuxFiles(Path folder, RingTier chunks) {
+        this.folder = folder;
+        this.chunks = chunks;
+    }
+
+    Path kernel(ImageLinux linux) throws IOException {
+        return file(
+                "kernel-" + linux.kernel().manifest(),
+                target -> chunks.copy(ChunkId.ofHex(linux.kernel().manifest()), target));
+    }
+
+    /** Returns the initrd, with the guest agent added. */
+    Path initrd(ImageLinux linux) throws IOException {
+        return file(initrdName(linux), target -> {
+            if (linux.initrd() != null) {
+                withAgent(linux, target);
+            } else {
+                own(linux, target);
+            }
+        });
+    }
+
+    /** Returns a file name that identifies the initrd's content. */
+    static String initrdName(ImageLinux linux) throws IOException {
+        String modules = linux.modules() == null ? "none" : linux.modules().manifest();
+        return "initrd-" + (linux.initrd() != null ? linux.initrd().manifest() : modules) + "-" + agentId();
+    }
+
+    /** Identifies the build of the guest agent. */
+    private static String agentId() throws IOException {
+        return Blake3.hash(Initramfs.agent()).hex().substring(0, AGENT_ID_DIGITS);
+    }
+
+    private interface Maker {
+        void make(Path target) throws IOException;
+    }
+
+    private Path file(String name, Maker maker) throws IOException {
+        Path file = folder.resolve(name);
+        if (!Files.exists(file)) {
+            Files.createDirectories(folder);
+            Path unfinished = folder.resolve("new-" + UUID.randomUUID());
+            try {
+                maker.make(unfinished);
+                Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
+            } finally {
+                Files.deleteIfExists(unfinished);
+            }
+        }
+        return file;
+    }
+
+    private void withAgent(ImageLinux linux, Path target) throws IOException {
+        Path agent = target.resolveSibling(target.getFileName() + ".agent");
+        try {
+            chunks.copy(ChunkId.ofHex(linux.initrd().manifest()), target);
+            Initramfs.agentOnly(agent);
+            try (OutputStream out = Files.newOutputStream(target, StandardOpenOption.APPEND)) {
+                long length = Files.size(target);
+                out.write(new byte[(int) (-length & (ALIGNMENT - 1))]);
+                Files.copy(agent, out);
+            }
+        } finally {
+            Files.deleteIfExists(agent);
+        }
+    }
+
+    private void own(ImageLinux linux, Path target) throws IOException {
+        if (linux.modules() == null) {
+            Initramfs.own(null, target);
+            return;
+        }
+        Path work = target.resolveSibling(target.getFileName() + ".modules");
+        try {
+            Path tar = Files.createDirectories(work).resolve("tar");
+            chunks.copy(ChunkId.ofHex(linux.modules().manifest()), tar);
+            Initramfs.own(unpack(tar, work), target);
+        } finally {
+            FileTree.delete(work);
+        }
+    }
+
+    /** Unpacks the kernel modules and returns their {@code lib/modules/VERSION} directory. */
+    private static Path unpack(Path tar, Path into) throws IOException {
+        Path root = null;
+        try (InputStream in = Files.newInputStream(tar);
+                TarArchiveInputStream entries = new TarArchiveInputStream(in)) {
+            for (TarArchiveEntry entry = entries.getNextEntry(); entry != null; entry = entries.getNextEntry()) {
+                String name = entry.getName();
+                if (!entry.isFile() || !name.startsWith(MODULES)) {
+                    continue;
+                }
+                Path file = into.resolve(name).normalize();
+                String below = name.substring(MODULES.length());
+                if (!file.startsWith(into.resolve(MODULES)) || below.indexOf('/') <= 0) {
+                    throw new IOException(
+                            "the kernel module archive contains " + name + ", which is outside its module directory");
+                }
+                root = into.resolve(MODULES).resolve(below.substring(0, below.indexOf('/')));
+                Files.createDirectories(file.getParent());
+                Files.copy(entries, file, StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
+        if (root == null) {
+            throw new IOException("the kernel module archive has no files in " + MODULES);
+        }
+        return root;
+    }
+}

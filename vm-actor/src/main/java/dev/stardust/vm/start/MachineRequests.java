@@ -1,0 +1,184 @@
+package dev.stardust.vm.start;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.device.DeviceKind;
+import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.device.DeviceSite;
+import dev.stardust.vm.folder.HostFolders;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.worker.CreateMachine;
+import dev.stardust.vm.worker.Devices;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Prepares everything that a worker needs for a VM's machine, and builds the request to create it: devices, networks,
+ * host directories, boot files or saved memory, and disks. Thread-safe; methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class MachineRequests {
+    private final VmDirectories directories;
+    private final BootFiles bootFiles;
+    private final SavedMemories memories;
+    private final HostDisks disks;
+    private final VmNetworks networks;
+    private final HostFolders folders = new HostFolders();
+    private final HypervisorChoice hypervisors;
+    private final Workers workers;
+
+    /** The length of each VM's serial log when this node process last started the VM. */
+    private final Map<String, Long> logBegins = new ConcurrentHashMap<>();
+
+    /** How saved memory that is not on this host yet is fetched. */
+    enum Loading {
+        /** While the VM runs, if that is possible and worthwhile. */
+        LAZY,
+        /** Completely, before the machine is created. */
+        COMPLETE
+    }
+
+    /** Creates the builder for the node with the data directory {@code data}. */
+    public MachineRequests(
+            Path data,
+            RingTier chunks,
+            SavedMemories memories,
+            HostDisks disks,
+            VmNetworks networks,
+            HypervisorChoice hypervisors,
+            Workers workers) {
+        this.directories = new VmDirectories(DataLayout.vms(data));
+        this.bootFiles = new BootFiles(DataLayout.bootFiles(data), chunks);
+        this.memories = memories;
+        this.disks = disks;
+        this.networks = networks;
+        this.hypervisors = hypervisors;
+        this.workers = workers;
+    }
+
+    CreateMachine prepare(PlacedVm vm, StartSource source, Loading loading) throws IOException {
+        ResolvedSpec spec = vm.spec();
+        requireSupported(spec, source);
+        Path folder = directories.of(vm.name());
+        Path log = directories.serialLog(vm.name());
+        boolean qemu = hypervisors.choose(spec) == Hypervisor.QEMU;
+        logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
+        if (workers.machine(vm.name()).isEmpty()) {
+            memories.release(folder);
+            removeSockets(folder);
+        }
+        Devices devices = devices(spec, folder, qemu);
+        try {
+            return new CreateMachine(
+                    vm.name(),
+                    vm.epoch(),
+                    spec.memoryMib(),
+                    spec.cpus(),
+                    source.isColdBoot()
+                            ? bootFiles.prepare(spec, folder, networks.address(vm.name(), devices.nics()))
+                            : null,
+                    memoryFile(source, loading, folder, isAlone(devices, spec)),
+                    log.toString(),
+                    disks.prepare(spec, folder),
+                    devices,
+                    qemu ? hypervisors.qemu().accelerator() : null,
+                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "");
+        } catch (IOException | RuntimeException e) {
+            folders.stop(folder);
+            throw e;
+        }
+    }
+
+    private static void requireSupported(ResolvedSpec spec, StartSource source) throws IOException {
+        if (!HostSystem.IS_LINUX
+                && (!source.isColdBoot()
+                        || !spec.extras().folders().isEmpty()
+                        || spec.networks().stream().anyMatch(nic -> nic.bridge() != null))) {
+            throw new IOException(HostSystem.needsLinux("using migration, a bridge or a host directory"));
+        }
+    }
+
+    /** Returns the file that the machine maps as its initial RAM, or null if its RAM starts empty. */
+    private String memoryFile(StartSource source, Loading loading, Path folder, boolean alone) throws IOException {
+        if (source instanceof StartSource.Restore restore) {
+            return loading == Loading.LAZY
+                    ? memories.lazyMemory(restore.saved(), folder, alone)
+                    : memories.memory(restore.saved());
+        }
+        if (source instanceof StartSource.IncomingMigration migration
+                && migration.base().isPresent()) {
+            return memories.memory(migration.base().get());
+        }
+        return null;
+    }
+
+    /**
+     * Deletes the sockets of a killed worker. A sandboxed worker may not connect to them, so it cannot tell that they
+     * are stale.
+     */
+    private static void removeSockets(Path folder) throws IOException {
+        try (DirectoryStream<Path> sockets = Files.newDirectoryStream(Files.createDirectories(folder), "*.sock")) {
+            for (Path socket : sockets) {
+                Files.deleteIfExists(socket);
+            }
+        }
+    }
+
+    private Devices devices(ResolvedSpec spec, Path folder, boolean qemu) throws IOException {
+        DeviceSite site = new Site(folder, qemu, spec.linux() != null, disks, spec.name());
+        Map<String, JsonNode> made = new HashMap<>();
+        for (DeviceKind kind : DeviceKinds.ALL) {
+            made.put(kind.key(), kind.made(spec.extras().devices().get(kind.key()), site));
+        }
+        return new Devices(
+                networks.attach(spec.name(), spec, qemu),
+                folders.serve(folder, spec.extras().folders()),
+                made);
+    }
+
+    private record Site(Path folder, boolean ofQemu, boolean hasAgent, HostDisks disks, String vm)
+            implements DeviceSite {
+        @Override
+        public Path disc(String manifest) throws IOException {
+            return disks.disc(vm, folder, manifest);
+        }
+    }
+
+    private static boolean isAlone(Devices devices, ResolvedSpec spec) {
+        boolean ownFiles = !spec.extras().volumes().isEmpty();
+        return spec.strict() || devices.connects() || ownFiles;
+    }
+
+    /** Returns whether the machine must not share its worker process with other VMs. */
+    static boolean needsOwnWorker(CreateMachine create, ResolvedSpec spec) {
+        return create.arrives() || isAlone(create.devices(), spec);
+    }
+
+    /** Stops serving the VM's host directories. */
+    void stopHostDirectories(String vm) throws IOException {
+        folders.stop(directories.of(vm));
+    }
+
+    /** Releases what {@link #prepare} keeps for a VM that is being deleted. */
+    public void forget(String vm) throws IOException {
+        stopHostDirectories(vm);
+        logBegins.remove(vm);
+    }
+
+    /** Returns the message of a kernel panic since the VM's last start, if there was one. */
+    public Optional<String> panic(String vm) throws IOException {
+        return KernelPanic.find(directories.serialLog(vm), logBegins.getOrDefault(vm, 0L));
+    }
+}

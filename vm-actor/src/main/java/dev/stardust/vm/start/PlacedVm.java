@@ -1,0 +1,26 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.Workers;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/**
+ * A VM that is to run on this host.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param epoch the epoch of its placement on this host
+ * @param permit asks the cluster whether the VM may run here
+ */
+public record PlacedVm(String name, long epoch, ResolvedSpec spec, PermitSource permit) {
+    /** Supplies a VM's start permit from the current cluster state. */
+    @FunctionalInterface
+    public interface PermitSource {
+        /**
+         * Returns the permit to pass to {@link Workers#create}, or null if none is needed. Throws if the VM may not
+         * run.
+         */
+        Supplier<CompletionStage<?>> get();
+    }
+}

@@ -1,0 +1,102 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.guest.GuestWarmUp;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Creates, hands over and destroys the machines of {@link SpareGuests} on this host. */
+final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
+    private final MachineStarter.Host host;
+    private final MachineStarter starter;
+    private final SavedMemories memories;
+    private final Workers workers;
+    private final HostDisks disks;
+    private final SpareLinks links;
+    private final BlockingTasks blocking;
+
+    SpareMachines(
+            MachineStarter.Host host,
+            MachineStarter starter,
+            SavedMemories memories,
+            Workers workers,
+            HostDisks disks,
+            SpareLinks links,
+            BlockingTasks blocking) {
+        this.host = host;
+        this.starter = starter;
+        this.memories = memories;
+        this.workers = workers;
+        this.disks = disks;
+        this.links = links;
+        this.blocking = blocking;
+    }
+
+    @Override
+    public CompletionStage<RemoteMachine> prepare(ResolvedSpec spec) {
+        Path folder = disks.directories().of(spec.name());
+        return blocking.get(() -> Files.createDirectories(folder))
+                .thenCompose(made ->
+                        starter.resume(host.placeSpare(spec), cachedBoot(spec), MachineRequests.Loading.COMPLETE))
+                .thenCompose(machine -> GuestWarmUp.run(folder, spec, blocking.executor())
+                        // A guest that already has an identity runs different code, so warm up twice.
+                        .thenCompose(once -> GuestWarmUp.run(folder, spec, blocking.executor()))
+                        .thenCompose(done -> machine.pause())
+                        .thenApply(paused -> machine));
+    }
+
+    @Override
+    public CompletionStage<RemoteMachine> handOver(String spare, RemoteMachine machine, PlacedVm vm) {
+        return blocking.get(() -> giveFolder(spare, vm.spec()))
+                .thenCompose(folder -> workers.rename(machine, vm.name(), vm.epoch()))
+                .thenCompose(renamed -> renamed.resume().thenApply(runs -> renamed));
+    }
+
+    /**
+     * Renames the directory instead of moving its files, because QEMU is confined to it. The worker finds it through a
+     * link.
+     */
+    private Path giveFolder(String spare, ResolvedSpec vm) throws IOException {
+        // The memory file may have been evicted while no VM used it.
+        memories.memory(cachedBoot(vm).saved());
+        Path from = disks.directories().of(spare);
+        Path to = disks.directories().of(vm.name());
+        // The move replaces only an empty directory.
+        Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+        links.add(spare, vm.name());
+        disks.takeOver(vm, to);
+        disks.release(spare, from);
+        return to;
+    }
+
+    @Override
+    public CompletionStage<Void> undoHandOver(String vm) {
+        return destroyMachine(vm)
+                .thenCompose(ended ->
+                        blocking.run(() -> DiskLayers.clear(disks.directories().of(vm))));
+    }
+
+    @Override
+    public CompletionStage<Void> destroy(String spare) {
+        return destroyMachine(spare).thenCompose(ended -> host.delete(spare));
+    }
+
+    private CompletionStage<Void> destroyMachine(String name) {
+        return workers.machine(name)
+                .map(machine -> machine.destroy().exceptionally(gone -> null))
+                .orElseGet(() -> CompletableFuture.completedStage(null));
+    }
+
+    /** Spare guests exist only for VMs that resume from a cached boot. */
+    private static StartSource.Restore cachedBoot(ResolvedSpec spec) {
+        return (StartSource.Restore) StartSource.of(spec);
+    }
+}

@@ -1,0 +1,38 @@
+package dev.stardust.vm.start;
+
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/**
+ * Extracts the built-in test guest, a tiny kernel on the class path, to a file that a VM can boot.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class TestGuestFile {
+    private static final String RESOURCE = "/dev/stardust/hypervisor/guest/test-guest.elf";
+
+    private TestGuestFile() {}
+
+    /** Writes the test guest into the directory, unless an identical file is there, and returns its path. */
+    public static synchronized Path extract(Path folder) throws IOException {
+        byte[] guest;
+        try (InputStream in = TestGuestFile.class.getResourceAsStream(RESOURCE)) {
+            if (in == null) {
+                throw new FileNotFoundException("the test guest has not been built. Run './stardust build'");
+            }
+            guest = in.readAllBytes();
+        }
+        Path file = folder.resolve("test-guest.elf");
+        if (Files.exists(file) && java.util.Arrays.equals(Files.readAllBytes(file), guest)) {
+            return file;
+        }
+        Files.createDirectories(folder);
+        Path beside = folder.resolve("test-guest.elf.new");
+        Files.write(beside, guest);
+        return Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    }
+}

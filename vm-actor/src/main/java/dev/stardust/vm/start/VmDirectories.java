@@ -1,0 +1,22 @@
+package dev.stardust.vm.start;
+
+import java.nio.file.Path;
+
+/**
+ * Locates the directories in which the worker processes keep the files of each VM.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param root the parent of those directories
+ */
+public record VmDirectories(Path root) {
+    /** Returns a VM's directory. */
+    public Path of(String vm) {
+        return root.resolve(vm);
+    }
+
+    /** Returns the file to which a VM's worker appends the guest's serial output. */
+    public Path serialLog(String vm) {
+        return of(vm).resolve("serial.log");
+    }
+}

@@ -1,0 +1,5 @@
+/**
+ * Starts VMs on a host: prepares boot files, disks, networks and saved memory, and then boots or restores a machine in
+ * a worker process. It includes the optimizations for fast starts: cached boots, lazy loading and spare guests.
+ */
+package dev.stardust.vm.start;

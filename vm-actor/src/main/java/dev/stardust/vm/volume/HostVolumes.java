@@ -1,0 +1,344 @@
+package dev.stardust.vm.volume;
+
+import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.vm.spec.DiskLimit;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.worker.DiskFiles;
+import dev.stardust.vm.worker.FileTree;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Stores the named volumes of a host. The directory {@code volumes/NAME} holds an extent map of the volume's initial
+ * content and a delta file with all writes since. Volumes are created, replaced and deleted atomically. Thread-safe;
+ * methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class HostVolumes {
+    private static final String EXTENTS = "extents";
+
+    private static final String DELTA = "delta";
+
+    /** Prefixes of temporary directories. No volume name starts with a dot. */
+    private static final String NEW = ".new-";
+
+    private static final String GONE = ".gone-";
+    private static final String REPLACED = ".replaced-";
+
+    private static final long BYTES_PER_MIB = 1 << 20;
+
+    /** The manifest id of a disk that contains only zeros. */
+    private static final ChunkId ZEROS = ChunkId.ZERO;
+
+    /** A stopped machine releases its disks after a short delay. */
+    private static final long FREE_WITHIN_NS = TimeUnit.SECONDS.toNanos(10);
+
+    private static final long FREE_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    private final Path folder;
+    private final ChunkStore store;
+    private final RingTier chunks;
+    private final DiskArrivals arrivals;
+
+    /**
+     * Opens the volumes in a directory.
+     *
+     * @param chunks the cluster's chunk store, which has the initial content of volumes that do not start empty
+     * @param arrivals fetches that content to this host
+     */
+    public HostVolumes(Path folder, ChunkStore store, RingTier chunks, DiskArrivals arrivals) {
+        this.folder = folder;
+        this.store = store;
+        this.chunks = chunks;
+        this.arrivals = arrivals;
+    }
+
+    /**
+     * Returns a volume as a disk for a VM. Creates and formats a missing volume, and waits until no other machine holds
+     * a conflicting lock.
+     *
+     * @throws IOException with a message for the user, also if the volume is smaller than requested
+     */
+    public DiskFiles disk(VolumeMount volume) throws IOException {
+        DiskLayers layers = free(volume);
+        long sizeMib = ExtentMap.open(layers.extents(layers.ground())).sizeBytes() / BYTES_PER_MIB;
+        if (volume.sizeMib() > sizeMib) {
+            throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, but the VM requests "
+                    + volume.sizeMib() + " MiB. Enlarge it with 'stardust volume resize'");
+        }
+        DiskFiles files = DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
+        return volume.replicated() == null ? files : files.withCopies();
+    }
+
+    /** Returns the volume's directory, which may not exist. */
+    Path folder(String volume) {
+        return folder.resolve(volume);
+    }
+
+    /** Locks a volume against conflicting machines until the returned file is closed. Creates a missing volume. */
+    NativeFile lock(VolumeMount volume) throws IOException {
+        NativeFile delta = NativeFile.openRead(free(volume).delta());
+        if (volume.readOnly() ? delta.tryLockShared() : delta.tryLock()) {
+            return delta;
+        }
+        delta.close();
+        throw new IOException("a VM has just started to use volume " + volume.name() + ". Try again");
+    }
+
+    private DiskLayers free(VolumeMount volume) throws IOException {
+        awaitFree(volume, createIfMissing(volume).resolve(DELTA));
+        return layers(volume.name());
+    }
+
+    /**
+     * Recreates a volume from its {@code content}, padded with zeros to its size. A crash leaves either the old or the
+     * new volume.
+     *
+     * @param replace whether an existing volume may be replaced
+     * @param ring stores the new manifest if the volume grows
+     */
+    void fill(VolumeMount volume, boolean replace, ChunkSink ring) throws IOException {
+        VolumeMount whole = volume;
+        if (volume.content() != null) {
+            Manifest content = ManifestStore.read(ChunkId.ofHex(volume.content()), chunks);
+            if (content.sizeBytes() < volume.sizeMib() * BYTES_PER_MIB) {
+                whole = volume.now(ManifestStore.write(content.sized(volume.sizeMib() * BYTES_PER_MIB), ring)
+                        .hex());
+                ring.sync();
+            }
+        }
+        synchronized (this) {
+            Path files = folder.resolve(volume.name());
+            if (!replace && Files.exists(files)) {
+                throw new IOException(
+                        "a VM has just created a volume named " + volume.name() + ". Choose another name");
+            }
+            create(whole, files);
+            resume(volume.name());
+        }
+    }
+
+    /** Returns the layers of an existing volume. */
+    public DiskLayers layers(String volume) throws IOException {
+        Path files = folder.resolve(volume);
+        return DiskLayers.of(files.resolve(EXTENTS), files.resolve(DELTA));
+    }
+
+    private synchronized Path createIfMissing(VolumeMount volume) throws IOException {
+        Path files = folder.resolve(volume.name());
+        if (!Files.exists(files)) {
+            create(volume, files);
+        }
+        // Also for an existing volume, because a restarted node has forgotten which chunks it was fetching.
+        resume(volume.name());
+        return files;
+    }
+
+    /** Recreates a volume from a manifest, or as unformatted zeros if {@code root} is zero. */
+    public synchronized void recreate(String volume, ChunkId root, long sizeBytes) throws IOException {
+        Path made = fresh(volume);
+        if (root.isZero()) {
+            zeros(made, sizeBytes).close();
+        } else {
+            createFrom(made, root);
+        }
+        putInPlace(volume, made, folder.resolve(volume));
+        resume(volume);
+    }
+
+    private void create(VolumeMount volume, Path files) throws IOException {
+        Path made = fresh(volume.name());
+        if (volume.content() == null) {
+            makeEmpty(volume, made);
+        } else {
+            createFrom(made, ChunkId.ofHex(volume.content()));
+        }
+        putInPlace(volume.name(), made, files);
+    }
+
+    private Path fresh(String volume) throws IOException {
+        Path made = DurableFolder.create(folder).resolve(NEW + volume);
+        FileTree.delete(made);
+        return Files.createDirectory(made);
+    }
+
+    private void createFrom(Path made, ChunkId root) throws IOException {
+        Manifest content = ManifestStore.read(root, chunks);
+        ExtentMap.writeArriving(made.resolve(EXTENTS), content, root, store);
+        DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root)
+                .close();
+    }
+
+    private DeltaVolume zeros(Path made, long sizeBytes) throws IOException {
+        Manifest zeros = Manifest.builder(sizeBytes).build();
+        ExtentMap.write(made.resolve(EXTENTS), zeros, ZEROS, store);
+        return DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(zeros, store), ZEROS);
+    }
+
+    private void putInPlace(String volume, Path made, Path files) throws IOException {
+        NativeFile.syncDirectory(made);
+        if (Files.exists(files)) {
+            release(files);
+            Files.move(files, folder.resolve(REPLACED + volume), StandardCopyOption.ATOMIC_MOVE);
+        }
+        try {
+            Files.move(made, files, StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(folder);
+        } finally {
+            finishReplace(volume);
+        }
+    }
+
+    /**
+     * Finishes a replacement: deletes the old volume if the new one is in place, and otherwise moves the old one back.
+     */
+    private void finishReplace(String volume) throws IOException {
+        Path replaced = folder.resolve(REPLACED + volume);
+        if (Files.exists(folder.resolve(volume))) {
+            discard(replaced, volume);
+        } else if (Files.exists(replaced)) {
+            Files.move(replaced, folder.resolve(volume), StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(folder);
+        }
+    }
+
+    private void release(Path files) {
+        if (arrivals != null) {
+            arrivals.release(files);
+        }
+    }
+
+    /** Resumes fetching the chunks of the volume's initial content. */
+    public void resume(String volume) throws IOException {
+        DiskLayers layers = layers(volume);
+        for (int n = 0; n <= layers.ground(); n++) {
+            if (Files.exists(layers.extents(n))) {
+                ChunkId root = ExtentMap.open(layers.extents(n)).manifest();
+                if (!root.isZero()) {
+                    arrivals.add(layers.extents(n), root);
+                }
+            }
+        }
+    }
+
+    private void makeEmpty(VolumeMount volume, Path made) throws IOException {
+        int mib = volume.sizeMib() == 0 ? VolumeMount.DEFAULT_SIZE_MIB : volume.sizeMib();
+        Path image = made.resolve("image");
+        format(image, mib * BYTES_PER_MIB);
+        try (DeltaVolume disk = zeros(made, mib * BYTES_PER_MIB)) {
+            copy(image, disk);
+            disk.flush();
+        }
+        Files.delete(image);
+    }
+
+    /** Creates an empty ext4 file system. It has no lost+found, because databases require an empty data directory. */
+    private static void format(Path image, long sizeBytes) throws IOException {
+        try (NativeFile file = NativeFile.create(image)) {
+            file.truncate(sizeBytes);
+        }
+        String purpose = "to format a volume";
+        Tool.run(
+                "e2fsprogs",
+                purpose,
+                List.of(
+                        Tool.ofSystem("mkfs.ext4"),
+                        "-q",
+                        "-F",
+                        "-m",
+                        "0",
+                        "-E",
+                        "lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0",
+                        image.toString()));
+        Tool.run(
+                "e2fsprogs",
+                purpose,
+                List.of(Tool.ofSystem("debugfs"), "-w", "-R", "rmdir lost+found", image.toString()));
+    }
+
+    private static void copy(Path image, DeltaVolume disk) throws IOException {
+        NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
+        try (NativeFile file = NativeFile.openRead(image)) {
+            long end = file.size();
+            for (long at = file.nextData(0); at < end; at = file.nextData(at)) {
+                for (long hole = file.nextHole(at); at < hole; at += DeltaVolume.BLOCK_BYTES) {
+                    file.read(at, block.address(), DeltaVolume.BLOCK_BYTES);
+                    disk.writeBlock(at / DeltaVolume.BLOCK_BYTES, block.address());
+                }
+            }
+        }
+    }
+
+    /**
+     * Waits until stopped machines have released their locks. The kernel holds the locks, so none outlives its process.
+     */
+    private static void awaitFree(VolumeMount volume, Path delta) throws IOException {
+        long end = System.nanoTime() + FREE_WITHIN_NS;
+        while (!isFree(delta, volume.readOnly())) {
+            if (System.nanoTime() > end) {
+                throw new IOException("volume " + volume.name() + " is in use by another VM on this host");
+            }
+            LockSupport.parkNanos(FREE_POLL_NS);
+        }
+    }
+
+    private static boolean isFree(Path delta, boolean forReading) throws IOException {
+        try (NativeFile file = NativeFile.openRead(delta)) {
+            return forReading ? file.tryLockShared() : file.tryLock();
+        }
+    }
+
+    /** Deletes a volume. Does nothing if it does not exist. */
+    public synchronized void delete(String name) throws IOException {
+        release(folder.resolve(name));
+        discard(folder.resolve(name), name);
+    }
+
+    private void discard(Path files, String name) throws IOException {
+        Path gone = folder.resolve(GONE + name);
+        FileTree.delete(gone);
+        if (Files.exists(files)) {
+            Files.move(files, gone, StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(folder);
+            FileTree.delete(gone);
+        }
+    }
+
+    /** Cleans up after a node that was killed while it created, replaced or deleted a volume. */
+    public synchronized void removeLeftovers() throws IOException {
+        if (!Files.isDirectory(folder)) {
+            return;
+        }
+        try (DirectoryStream<Path> replaced = Files.newDirectoryStream(folder, REPLACED + "*")) {
+            for (Path each : replaced) {
+                finishReplace(each.getFileName().toString().substring(REPLACED.length()));
+            }
+        }
+        try (DirectoryStream<Path> left = Files.newDirectoryStream(folder, "{" + NEW + "," + GONE + "}*")) {
+            for (Path each : left) {
+                FileTree.delete(each);
+            }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package dev.stardust.vm.volume;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.ManifestVolume;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/**
+ * Turns the layers of a disk or volume that no longer change into chunks and a manifest. Methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class LayerSealer {
+    private static final int THREADS = 2;
+
+    private final ChunkNode chunks;
+
+    public LayerSealer(ChunkNode chunks) {
+        this.chunks = chunks;
+    }
+
+    /**
+     * Stores frozen layers as chunks and returns the id of their manifest. The chunks are durable after the sink's next
+     * sync.
+     */
+    public ChunkId seal(DiskLayers frozen, ChunkSink sink) throws IOException {
+        Manifest before = baseManifest(frozen);
+        try (MachineDisk below =
+                MachineDisk.open(frozen, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.FROZEN)) {
+            ChunkSink both = new AlsoLocal(sink, chunks.store());
+            return ManifestStore.write(below.seal(before, both, THREADS), both);
+        }
+    }
+
+    /** Returns the manifest below the layers. */
+    public Manifest baseManifest(DiskLayers layers) throws IOException {
+        ExtentMap map = ExtentMap.open(layers.extents(layers.ground()));
+        return map.manifest().isZero()
+                ? Manifest.builder(map.sizeBytes()).build()
+                : ManifestStore.read(map.manifest(), chunks.tier());
+    }
+
+    /**
+     * Also stores each chunk locally, whichever hosts hold its replicas, because the disk reads from it after the
+     * rebase.
+     */
+    private record AlsoLocal(ChunkSink ring, ChunkStore store) implements ChunkSink {
+        @Override
+        public int put(ChunkId id, ByteBuffer raw) throws IOException {
+            int stored = ring.put(id, raw);
+            store.put(id, raw);
+            return stored;
+        }
+
+        @Override
+        public void sync() throws IOException {
+            ring.sync();
+            store.sync();
+        }
+    }
+}

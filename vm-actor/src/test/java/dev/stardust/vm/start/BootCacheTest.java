@@ -1,0 +1,40 @@
+package dev.stardust.vm.start;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+final class BootCacheTest {
+    private static ResolvedSpec on(String manifest) {
+        List<ResolvedSpec.Disk> disks = List.of(new ResolvedSpec.Disk(manifest, false, null));
+        return new ResolvedSpec(
+                "web", 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), Extras.NONE, null, null, null, false, "");
+    }
+
+    private static boolean mayShareBoot(VmEntry entry) {
+        Txn txn = new Txn("all", List.of(), List.of(Kind.VMS.put("web", entry)));
+        return BootCache.mayShareBoot(
+                Picture.of(RegistryState.EMPTY.apply(1, 1, txn).state()), "web");
+    }
+
+    @Test
+    void aVmOnItsOwnSavedDisksUsesNoCachedBoot() {
+        VmEntry created = new VmEntry(on("image"), "", "", null, null);
+        VmEntry moved = created.back(on("saved"), "");
+
+        assertTrue(mayShareBoot(created));
+        assertFalse(mayShareBoot(moved), "a cached boot would replace its machine id");
+        assertTrue(mayShareBoot(moved.asMade()), "a reset returns it to its image");
+    }
+}
