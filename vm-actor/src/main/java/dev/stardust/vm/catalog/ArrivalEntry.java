@@ -1,8 +1,9 @@
 package dev.stardust.vm.catalog;
 
 /**
- * The value of {@code arrivals/VM}: why a VM has changed its host. It holds while the VM's placement has that epoch.
+ * Records why a VM moved to its current host, under the cluster state key {@code arrivals/VM}. It is valid while the
+ * VM's placement has the same epoch.
  *
- * @param why for the user
+ * @param why the reason, as shown to the user
  */
 public record ArrivalEntry(long epoch, String why) {}

@@ -7,18 +7,18 @@ import dev.stardust.vm.spec.Workload;
 import java.util.List;
 
 /**
- * The value of the registry key {@code bases/NAME}: a VM's memory, devices and disks, kept at one moment. Never changed
- * once it is made: clones rest on it.
+ * A base in the cluster state ({@code bases/NAME}): a template with the memory, device state and disks of a running VM.
+ * It is immutable, because clones depend on it.
  *
- * @param memory id of the root chunk of the manifest of its RAM, hex
- * @param state id of the chunk that holds vCPU and device state, hex; of QEMU, of the root chunk of its manifest
- * @param memoryMib its RAM
- * @param cpus its vCPUs
- * @param disks its disks in order
- * @param hypervisor what its state is of
- * @param linux the Linux that it started from, or null
- * @param workload what runs in its guest, or null
- * @param boot what else it starts when it is started anew; null of an older version
+ * @param memory id of the RAM manifest, hex
+ * @param state id of the chunk with the vCPU and device state, hex; for QEMU, the id of a manifest
+ * @param memoryMib RAM size
+ * @param cpus vCPUs
+ * @param disks disks in order
+ * @param hypervisor the hypervisor that saved the state
+ * @param linux the Linux that the VM booted, or null
+ * @param workload the guest's command, or null
+ * @param boot what a clone without {@code linux} boots on a restart; older versions omit it
  */
 public record BaseEntry(
         String memory,
@@ -32,12 +32,12 @@ public record BaseEntry(
         Boot boot) {
     public BaseEntry {
         disks = List.copyOf(disks);
-        // What an older version saved.
+        // Older versions omit these fields.
         hypervisor = hypervisor == null ? Hypervisor.KVM : hypervisor;
         boot = boot == null ? Boot.TEST_GUEST : boot;
     }
 
-    /** One that starts its Linux, or the built-in test guest, when it is started anew. */
+    /** Creates a base whose clones boot its Linux, or the built-in test guest, on a restart. */
     public BaseEntry(
             String memory,
             String state,
@@ -50,7 +50,7 @@ public record BaseEntry(
         this(memory, state, memoryMib, cpus, disks, hypervisor, linux, workload, null);
     }
 
-    /** What is kept of a VM that was saved. */
+    /** Creates a base from a saved VM. */
     public static BaseEntry of(ResolvedSpec saved) {
         return new BaseEntry(
                 saved.memory(),

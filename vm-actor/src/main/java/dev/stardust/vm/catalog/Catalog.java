@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** A node's live {@link Picture} of the registry, fed by what the registry tells of its changes. */
+/** Maintains a node's current view ({@link Picture}) of the cluster state by watching the Raft store for changes. */
 public final class Catalog {
     private static final long LOOK_LIMIT_MS = 1_000;
 
@@ -23,32 +23,34 @@ public final class Catalog {
 
     private Catalog(Registry registry) {
         this.registry = registry;
-        registry.watch(this::take); // Ends with the registry.
+        registry.watch(this::take); // The watch lasts until the store closes.
         take(List.of(new WatchEvent.Resync(0)));
     }
 
-    /** Follows the registry for as long as that is open. */
+    /** Creates a catalog that follows {@code registry} until it is closed. */
     public static Catalog of(Registry registry) {
         return new Catalog(registry);
     }
 
-    /** All that one transaction changed at once: nobody sees half of it. */
+    /** Applies the events of one transaction atomically, so that readers never see a partial transaction. */
     private synchronized void take(List<WatchEvent> events) {
         boolean missedSome = events.stream().anyMatch(WatchEvent.Resync.class::isInstance);
         picture = missedSome ? Picture.of(registry.now()) : picture.after(events);
     }
 
-    /** What this node has seen so far, at once; the newest moments may be missing. */
+    /** Returns the local view immediately. It may lack the latest writes. */
     public Picture now() {
         return picture;
     }
 
-    /** What there is, with all that was written before the call: asks the leader how far it is, and no more. */
+    /**
+     * Returns a view that includes every write committed before this call. It asks the leader only for its position.
+     */
     public CompletionStage<Picture> current() {
         return registry.current().thenApply(state -> picture);
     }
 
-    /** The newest that is to be had within a moment, to be looked at: also there when no majority of the voters is. */
+    /** Returns the freshest view available within a second, for display. Without a quorum it returns the local view. */
     public CompletionStage<Picture> shown() {
         return registry.leader().isEmpty()
                 ? CompletableFuture.completedFuture(picture)
@@ -60,7 +62,8 @@ public final class Catalog {
     }
 
     /**
-     * Decides by the current picture, and writes if what it was decided by is still so; else begins again.
+     * Runs an optimistic transaction: decides on the current view, commits if the comparisons still hold, and otherwise
+     * retries.
      *
      * @see Registry#change
      */
@@ -69,8 +72,8 @@ public final class Catalog {
     }
 
     /**
-     * Whether the node that leads is of a version that takes no wishes of today's. Then each node sees its own through: what
-     * the registry compares still holds, but two of them may give away the same room.
+     * Whether the leader is too old to accept this version's scheduler requests. Each node then schedules its own
+     * requests. Transactions stay safe, but two nodes may allocate the same capacity.
      */
     public boolean isLeaderOlder() {
         return registry.leader()
@@ -79,12 +82,14 @@ public final class Catalog {
                 .isPresent();
     }
 
-    /** From now on {@link #holding} keeps the chunks of that store's cluster. */
+    /** Makes {@link #holding} block garbage collection through that store. */
     public void holdBy(ChunkStore store) {
         holds = () -> store.lease()::close;
     }
 
-    /** Does what makes or reads chunks that no entry names yet, or any more: no collection frees anything before it has ended. */
+    /**
+     * Runs work that creates or reads unreferenced chunks. Garbage collection frees nothing until the work completes.
+     */
     public <T> CompletionStage<T> holding(Supplier<CompletionStage<T>> work) {
         Runnable release = holds.get();
         try {
@@ -95,7 +100,7 @@ public final class Catalog {
         }
     }
 
-    /** The term in which this node leads, empty when it does not. */
+    /** Returns the Raft term if this node is the leader, otherwise empty. */
     public OptionalLong leaderTerm() {
         return registry.leaderTerm();
     }

@@ -9,19 +9,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What {@code stardust cluster set} sets. */
+/** The cluster-wide settings that {@code stardust cluster set} changes. */
 public enum ClusterSetting {
-    /** Whether VMs move by themselves. */
+    /** Whether VMs are rebalanced automatically. */
     REBALANCE("on", "on|off", "on or off"),
-    /** How long a VM has run on its host before it may. */
+    /** Seconds that a VM must have run on its host before automatic rebalancing may move it. */
     REBALANCE_AFTER("300", "[1-9][0-9]{0,5}", "a number of seconds"),
-    /** Whether space is given back unasked. */
+    /** Whether garbage collection runs automatically. */
     COLLECT("on", "on|off", "on or off"),
-    /** How long it is between two of these, and each waits before it frees anything. */
+    /** Seconds between automatic garbage collections. Each also waits this long before it frees anything. */
     COLLECT_AFTER("1200", "[1-9][0-9]{0,5}", "a number of seconds"),
-    /** How long a voter is dead before a listener gets its vote. */
+    /** Seconds that a voter must be dead before a non-voting node replaces it. */
     VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds"),
-    /** The CPU that VMs are made with which name no level. */
+    /** The CPU level of new VMs that do not specify one. */
     CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels()));
 
     private final String usual;
@@ -34,15 +34,14 @@ public enum ClusterSetting {
         this.rule = rule;
     }
 
-    /** The one of that name; fails with USAGE. */
+    /** Returns the setting of that name, or fails with USAGE. */
     public static ClusterSetting named(String name) {
         return Stream.of(values())
                 .filter(setting -> setting.label().equals(name))
                 .findFirst()
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.USAGE,
-                        "there is no setting '" + name + "', only "
-                                + Stream.of(values()).map(ClusterSetting::label).collect(Collectors.joining(", "))));
+                        "unknown setting '" + name + "'; valid settings are " + Stream.of(values()).map(ClusterSetting::label).collect(Collectors.joining(", "))));
     }
 
     /** The name that users see. */
@@ -50,25 +49,25 @@ public enum ClusterSetting {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** What sets it; fails with USAGE. */
+    /** Returns the operation that stores {@code value}. Fails with USAGE if the value is invalid. */
     public Op set(String value) {
         if (!value.matches(values)) {
-            throw new ClusterException(ErrorCode.USAGE, label() + " is " + rule + ", not '" + value + "'");
+            throw new ClusterException(ErrorCode.USAGE, label() + " must be " + rule + ", not '" + value + "'");
         }
         return Kind.SETTINGS.put(label(), value);
     }
 
-    /** What it is. */
+    /** Returns the current value, or the default. */
     public String in(Picture picture) {
         return picture.find(Kind.SETTINGS, label()).orElse(usual);
     }
 
-    /** Of one that is on or off. */
+    /** Returns the value of an on/off setting. */
     public boolean isOn(Picture picture) {
         return in(picture).equals("on");
     }
 
-    /** Of one that is a time. */
+    /** Returns the value of a duration setting in milliseconds. */
     public long ms(Picture picture) {
         return TimeUnit.SECONDS.toMillis(Long.parseLong(in(picture)));
     }

@@ -5,31 +5,32 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * The value of {@code copies/ID}: how far that host is with giving copies of its chunks to those who should have them.
+ * A host's progress in replicating its chunks to the hosts that should hold them, under the cluster state key {@code
+ * copies/ID}.
  *
- * @param epoch of the ring that this is about
- * @param away its members that did not live then
- * @param percent 100 only once all have all
- * @param problem why it does not get on, or empty
+ * @param epoch the epoch of the hash ring that the progress refers to
+ * @param away ring members that were not alive at the time
+ * @param percent 100 only when every replica is complete
+ * @param problem why replication is stalled, or empty
  */
 public record CopyEntry(long epoch, Set<String> away, int percent, String problem) {
     public CopyEntry {
         away = Set.copyOf(away);
     }
 
-    /** What is to be done as things are. */
+    /** Returns the replication task for the current ring and live hosts, at 0 percent. */
     public static CopyEntry due(RingSnapshot ring, Picture picture) {
         Set<String> away = new HashSet<>(ring.members().keySet());
         away.removeAll(picture.living());
         return new CopyEntry(ring.epoch(), away, 0, "");
     }
 
-    /** The same, that far. */
+    /** Returns a copy with other progress. */
     public CopyEntry at(int newPercent, String newProblem) {
         return new CopyEntry(epoch, away, newPercent, newProblem);
     }
 
-    /** How much of that is done. */
+    /** Returns the progress if this entry refers to the task {@code due}, otherwise 0. */
     public int percentOf(CopyEntry due) {
         return at(0, "").equals(due) ? percent : 0;
     }

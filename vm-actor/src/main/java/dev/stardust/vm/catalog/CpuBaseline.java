@@ -6,11 +6,17 @@ import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 
-/** Gives VMs the level of CPU that all hosts of their cluster have, so that any host will do. */
+/**
+ * Applies the cluster's {@code cpu-baseline} setting to new VMs, so that they can migrate between hosts with different
+ * CPUs.
+ */
 public final class CpuBaseline {
     private CpuBaseline() {}
 
-    /** A VM as it is to be made. One that sees its host's CPU already keeps that, and one from saved memory has the CPU of then. */
+    /**
+     * Returns the spec with the baseline applied. An existing VM with the host CPU model, or a VM from a base, keeps
+     * its CPU.
+     */
     public static VmSpec over(VmSpec vm, Picture picture) {
         boolean keeps = picture.find(Kind.VMS, vm.name())
                 .filter(there -> there.spec().cpus().template() == CpuTemplate.HOST)
@@ -23,7 +29,7 @@ public final class CpuBaseline {
         return vm.with(new Cpus(vm.cpus().count(), level));
     }
 
-    /** What whoever sets that level has to know of the hosts; empty if all have it, as far as they have told. */
+    /** Returns a warning that lists the hosts known to lack that CPU level, or empty if there are none. */
     public static Optional<String> warning(String level, Picture picture) {
         List<String> lacking = picture.hosts().values().stream()
                 .flatMap(host -> host.hypervisors().stream()
@@ -33,7 +39,6 @@ public final class CpuBaseline {
                 .toList();
         return lacking.isEmpty()
                 ? Optional.empty()
-                : Optional.of(level + " is lacking on " + String.join(", ", lacking)
-                        + ": VMs that get this level do not go there; set a lower one to use all hosts");
+                : Optional.of("CPU level " + level + " is not supported on " + String.join(", ", lacking) + ": VMs with this level will not be placed there. Set a lower level to use all hosts");
     }
 }

@@ -44,7 +44,7 @@ public record DeploymentStatus(int revision, RolloutEntry rollout) {
         return vm.boots(revision) == revision && vm.outdated().isEmpty();
     }
 
-    /** Returns the registry keys, without their prefix, of the steps of a deployment's rolling update. */
+    /** Returns the cluster state keys, without their prefix, of the steps of a deployment's rolling update. */
     public static List<String> stepKeys(Picture picture, String deployment) {
         List<String> keys = new ArrayList<>(picture.all(Kind.ROLLOUT_STEPS).keySet());
         keys.removeIf(key -> !key.startsWith(deployment + "/"));

@@ -5,9 +5,10 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The value of {@code drains/ID}: that host gets no VMs, and those that run there move away.
+ * Marks a host as drained, under the cluster state key {@code drains/ID}. The host gets no new VMs, and its VMs move
+ * away.
  *
- * @param stopAtMs when those that are still there are shut down, in ms since 1970; null for never
+ * @param stopAtMs when the remaining VMs are shut down, in ms since 1970; null for never
  * @param failedMoves why the last move of a stopped VM failed, by VM; null if no such move has failed
  */
 public record DrainEntry(Long stopAtMs, Map<String, String> failedMoves) {

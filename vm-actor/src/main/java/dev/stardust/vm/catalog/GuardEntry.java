@@ -1,8 +1,9 @@
 package dev.stardust.vm.catalog;
 
 /**
- * The value of {@code guards/VM}: in that place the VM is to run, and does so only in a worker that ends with its host's lease.
+ * Marks a VM as protected by failover, under the cluster state key {@code guards/VM}. The VM should run at that
+ * placement, and only in a worker that is killed when the host's lease expires.
  *
- * @param due whether the leader has put it there, and its host has yet to start it
+ * @param due whether the leader has placed the VM and the host has not started it yet
  */
 public record GuardEntry(Placement place, boolean due) {}

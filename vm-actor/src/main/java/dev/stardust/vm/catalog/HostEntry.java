@@ -9,19 +9,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The value of the registry key {@code hosts/ID}.
+ * A host's address and capabilities, under the cluster state key {@code hosts/ID}.
  *
  * @param name the host's name
- * @param address where it is reached; {@code HostDirectory} reads it too
- * @param memoryMib memory it gives to VMs
- * @param cpus its processors
- * @param hypervisors what can run guests on it; of an older version, KVM
- * @param linuxOnKvm whether its KVM runs Linux
- * @param speaks the {@link WireVersion} of its node; of an older version, the first
- * @param savesVms whether its node knows that saved memory is of use once; missing of an older version
- * @param level what else its node knows, see {@link #LEVEL}; missing of an older version
- * @param lackedCpus the levels of CPU that each hypervisor cannot show to guests there; missing of an older version
- * @param tls the label of its node's {@link TlsStage}; missing of an older version
+ * @param address its network address, which {@code HostDirectory} also reads
+ * @param memoryMib memory available to VMs
+ * @param cpus the number of processors
+ * @param hypervisors the available hypervisors; KVM if an older version wrote the entry
+ * @param linuxOnKvm whether its KVM can run Linux guests
+ * @param speaks the node's {@link WireVersion}; the first version if absent
+ * @param savesVms whether the node resumes a VM's saved memory only once; older versions omit it
+ * @param level the node's feature level, see {@link #LEVEL}; older versions omit it
+ * @param lackedCpus the CPU levels that each hypervisor cannot provide; older versions omit it
+ * @param tls the label of the node's {@link TlsStage}; older versions omit it
  */
 public record HostEntry(
         String name,
@@ -35,16 +35,16 @@ public record HostEntry(
         int level,
         Map<Hypervisor, List<String>> lackedCpus,
         String tls) {
-    /** Of nodes that know rules, fences, events and collections. */
+    /** The feature level with restart and placement rules, fencing, events and garbage collection. */
     public static final int UPKEEP_LEVEL = 1;
 
-    /** Of nodes that also know full disks, kernels that came in bundles, and guests that run ahead of a migration's commit. */
+    /** Adds full-disk handling, kernels from bundles, and resuming a guest before its migration is committed. */
     public static final int HANDOVER_LEVEL = 2;
 
-    /** Of nodes that also track the id and revision of each VM, protect snapshots, resume rollouts and grow disks. */
+    /** Adds VM ids and revisions, protected snapshots, resumable rollouts and disk growth. */
     public static final int VM_TRACKING_LEVEL = 3;
 
-    /** Of this version. */
+    /** The feature level of this version. */
     public static final int LEVEL = VM_TRACKING_LEVEL;
 
     public HostEntry {
@@ -53,7 +53,7 @@ public record HostEntry(
         lackedCpus = lackedCpus == null ? Map.of() : Map.copyOf(lackedCpus);
     }
 
-    /** One that tells nothing of its CPU, or of TLS. */
+    /** Creates an entry without CPU or TLS information. */
     public HostEntry(
             String name,
             HostAddress address,
@@ -67,7 +67,7 @@ public record HostEntry(
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, Map.of(), null);
     }
 
-    /** One from before levels. */
+    /** Creates an entry at feature level 0. */
     public HostEntry(
             String name,
             HostAddress address,
@@ -80,7 +80,7 @@ public record HostEntry(
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, 0);
     }
 
-    /** One of an older version. */
+    /** Creates an entry at feature level 0 with {@code savesVms} off. */
     public HostEntry(
             String name,
             HostAddress address,
@@ -92,18 +92,18 @@ public record HostEntry(
         this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, false);
     }
 
-    /** The same under another name. */
+    /** Returns a copy with another name. */
     public HostEntry named(String other) {
         return new HostEntry(
                 other, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, lackedCpus, tls);
     }
 
-    /** How far its node was when it last took its place. */
+    /** Returns the TLS stage that the node had when it last registered. */
     public TlsStage tlsStage() {
         return TlsStage.of(tls).orElse(TlsStage.PLAIN);
     }
 
-    /** What runs that VM there. */
+    /** Returns the hypervisor that this host would use for that VM. */
     public Hypervisor runs(ResolvedSpec spec) {
         if (spec.hypervisor() != Hypervisor.AUTO) {
             return spec.hypervisor();
@@ -118,12 +118,14 @@ public record HostEntry(
         return lackedCpus.getOrDefault(hypervisor, List.of()).contains(cpuLevel);
     }
 
-    /** Why its CPU is none for that VM, in words that follow its name; empty if it is, or has not told. */
+    /**
+     * Returns why this host's CPU cannot run that VM, as text that follows the host's name. Empty if it can or if
+     * unknown.
+     */
     public Optional<String> unfitFor(ResolvedSpec spec) {
         String cpu = spec.cpus().template().label();
         return lacks(runs(spec), cpu)
-                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label()
-                        + ": lower the VM's cpu, or the cluster's cpu-baseline")
+                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label() + ": lower the VM's 'cpu' or the cluster setting cpu-baseline")
                 : Optional.empty();
     }
 }

@@ -2,13 +2,13 @@ package dev.stardust.vm.catalog;
 
 import java.util.Locale;
 
-/** What the registry says of a host's node. */
+/** The liveness of a host's node, according to the cluster state. */
 public enum HostState {
     ALIVE("is alive"),
-    /** Somebody stopped its node; its VMs run on. */
-    STOPPED("has its node stopped"),
-    /** It did not renew its lease. */
-    DEAD("is dead (its lease ended)");
+    /** The node was stopped deliberately. Its VMs keep running. */
+    STOPPED("is offline (its node was stopped)"),
+    /** The node did not renew its lease. */
+    DEAD("is dead (its lease expired)");
 
     private final String words;
 
@@ -21,7 +21,7 @@ public enum HostState {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** What follows a host's name in a sentence. */
+    /** Returns a description that follows the host's name in a sentence. */
     public String words() {
         return words;
     }

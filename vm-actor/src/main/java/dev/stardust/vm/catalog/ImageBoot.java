@@ -3,37 +3,37 @@ package dev.stardust.vm.catalog;
 import dev.stardust.vm.spec.Workload;
 
 /**
- * How an image starts.
+ * The boot settings of an image.
  *
- * @param kernel name of the kernel it starts with, or null for the cluster's default one; not used with {@code own}
+ * @param kernel the name of the kernel, or null for the cluster's default; unused with {@code own}
  * @param own the image's own kernel and initrd, or null
- * @param root where its root filesystem is, as the kernel's word {@code root=} has it, for example /dev/vda1 or UUID=...
- * @param rootType the root filesystem's type, for example ext4
- * @param init {@code agent} for the guest's agent as first process, or the path of the image's own
- * @param args more words for the kernel's command line, may be empty
- * @param workload what runs in it when nothing else is asked for, or null
+ * @param root the value of the kernel option {@code root=}, for example /dev/vda1 or UUID=...
+ * @param rootType the type of the root file system, for example ext4
+ * @param init {@code agent} to run the guest agent as PID 1, or the path of the image's init
+ * @param args extra kernel command line options, may be empty
+ * @param workload the default command, or null
  */
 public record ImageBoot(
         String kernel, Own own, String root, String rootType, String init, String args, Workload workload) {
-    /** The agent as the guest's first process. */
+    /** The {@code init} value that runs the guest agent as PID 1. */
     public static final String AGENT = "agent";
 
-    /** The root of an image without partitions. */
+    /** The root device of an image without partitions. */
     public static final String WHOLE_DISK = "/dev/vda";
 
-    /** The type of a root that was made here. */
+    /** The file system type of the images that Stardust builds. */
     public static final String EXT4 = "ext4";
 
     /**
      * A kernel that was found in an image.
      *
-     * @param version its version, for people
+     * @param version its version, for display
      * @param image the kernel
      * @param initrd its initrd
      */
     public record Own(String version, StoredFile image, StoredFile initrd) {}
 
-    /** Whether its root takes all of a disk that is larger: our initrd sees to that. */
+    /** Whether Stardust's initrd grows the root file system to fill a larger disk. */
     boolean fillsDisk() {
         return own == null && root.equals(WHOLE_DISK) && rootType.equals(EXT4);
     }

@@ -1,21 +1,21 @@
 package dev.stardust.vm.catalog;
 
 /**
- * The value of the registry key {@code images/NAME}.
+ * A disk image in the cluster state, under the key {@code images/NAME}.
  *
  * @param manifest id of the root chunk of its manifest, hex
  * @param sizeBytes size of the raw image
  * @param sha256 SHA-256 of the raw image, hex
- * @param boot how it starts, or null for an image that is a disk and no more
- * @param origin what it was made of, or null if an older version wrote it
+ * @param boot the boot settings, or null for a data disk
+ * @param origin where the image came from, or null if an older version wrote the entry
  */
 public record ImageEntry(String manifest, long sizeBytes, String sha256, ImageBoot boot, ImageOrigin origin) {
-    /** One that does not tell what it was made of. */
+    /** Creates an entry without an origin. */
     public ImageEntry(String manifest, long sizeBytes, String sha256, ImageBoot boot) {
         this(manifest, sizeBytes, sha256, boot, null);
     }
 
-    /** Its whole name in a registry of images, or null if it came from none. */
+    /** Returns the full OCI reference, or null if the image was not pulled from an image registry. */
     public String reference() {
         return origin == null ? null : origin.reference();
     }

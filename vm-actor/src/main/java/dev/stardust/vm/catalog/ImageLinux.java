@@ -1,11 +1,11 @@
 package dev.stardust.vm.catalog;
 
 /**
- * The Linux that a VM starts from an image, looked up.
+ * The resolved kernel, initrd and root settings with which a VM boots Linux from an image.
  *
- * @param kernel its kernel
- * @param initrd the image's own initrd, or null for ours
- * @param modules a tar of the kernel's modules for our initrd, or null
+ * @param kernel the kernel
+ * @param initrd the image's own initrd, or null for Stardust's
+ * @param modules a tar of the kernel modules for Stardust's initrd, or null
  * @param root as in {@link ImageBoot}
  * @param rootType as in {@link ImageBoot}
  * @param init as in {@link ImageBoot}

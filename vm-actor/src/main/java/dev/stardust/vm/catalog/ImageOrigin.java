@@ -5,12 +5,12 @@ import dev.stardust.chunk.format.BuildStep;
 import java.util.List;
 
 /**
- * What an image was made of, for people.
+ * Where an image came from, for display.
  *
- * @param source the name of a file, or a reference into a registry
- * @param made when it came into the cluster, as ISO 8601 has it
- * @param steps in which it was built, the oldest first; empty if it does not tell them
- * @param digest of its manifest in that registry when it was fetched; null if it came from none
+ * @param source a file name or an OCI reference
+ * @param made the import time, ISO 8601
+ * @param steps the build history, oldest first; empty if unknown
+ * @param digest the OCI manifest digest at the time of the pull; null if the image was not pulled
  */
 public record ImageOrigin(
         String source, String made, @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BuildStep> steps, String digest) {
@@ -18,7 +18,7 @@ public record ImageOrigin(
         steps = steps == null ? List.of() : List.copyOf(steps);
     }
 
-    /** Its whole name in a registry of images, or null if it came from none. */
+    /** Returns the full OCI reference, or null if the image was not pulled from an image registry. */
     public String reference() {
         return digest == null ? null : source;
     }

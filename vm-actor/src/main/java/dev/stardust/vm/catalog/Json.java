@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 
-/** Values of the registry: compact JSON of records. Fields that a newer version added are left alone. */
+/** Serializes cluster state values as compact JSON. Unknown fields, which a newer version may add, are ignored. */
 public final class Json {
     private static final ObjectMapper MAPPER = new ObjectMapper()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -14,7 +14,7 @@ public final class Json {
 
     private Json() {}
 
-    /** A record as JSON. */
+    /** Serializes a record. */
     public static String write(Object value) {
         try {
             return MAPPER.writeValueAsString(value);
@@ -23,17 +23,17 @@ public final class Json {
         }
     }
 
-    /** The same as a tree. */
+    /** Converts a record to a JSON tree. */
     public static JsonNode tree(Object value) {
         return MAPPER.valueToTree(value);
     }
 
-    /** JSON as a record; throws {@link IllegalArgumentException} when it is none. */
+    /** Parses a record. Throws {@link IllegalArgumentException} if the JSON does not match the type. */
     public static <T> T read(String json, Class<T> type) {
         try {
             return MAPPER.readValue(json, type);
         } catch (JsonProcessingException e) {
-            throw new IllegalArgumentException("not a " + type.getSimpleName() + ": " + json, e);
+            throw new IllegalArgumentException("not a valid " + type.getSimpleName() + ": " + json, e);
         }
     }
 }

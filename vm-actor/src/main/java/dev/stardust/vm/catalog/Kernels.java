@@ -6,13 +6,13 @@ import java.util.Map;
 import java.util.TreeSet;
 
 /**
- * The kernels of the cluster.
+ * The kernels that have been imported into the cluster.
  *
- * @param byName all of them
- * @param standard name of the one that images start with which name none, or null
+ * @param byName all kernels
+ * @param standard the name of the default kernel, or null
  */
 public record Kernels(Map<String, KernelEntry> byName, String standard) {
-    /** None. */
+    /** No kernels. */
     public static final Kernels NONE = new Kernels(Map.of(), null);
 
     public Kernels {
@@ -20,11 +20,11 @@ public record Kernels(Map<String, KernelEntry> byName, String standard) {
     }
 
     /**
-     * The kernel of that name, or the standard one.
+     * Looks up a kernel.
      *
-     * @param name its name, or null
-     * @param vm who needs it
-     * @throws ClusterException NOT_FOUND that says what there is
+     * @param name its name, or null for the default kernel
+     * @param vm the VM that needs it, for the error message
+     * @throws ClusterException NOT_FOUND, listing the available kernels
      */
     KernelEntry find(String name, String vm) {
         String wanted = name == null ? standard : name;
@@ -32,12 +32,7 @@ public record Kernels(Map<String, KernelEntry> byName, String standard) {
         if (found == null) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "VM " + vm + " needs " + (wanted == null ? "a kernel" : "the kernel '" + wanted + "'")
-                            + ", which is not there; "
-                            + (byName.isEmpty()
-                                    ? "there is none yet: see 'stardust kernel import --help'"
-                                    : "there are " + String.join(", ", new TreeSet<>(byName.keySet()))
-                                            + (wanted == null ? ": choose one by 'stardust kernel set-default'" : "")));
+                    "VM " + vm + " needs " + (wanted == null ? "a kernel, but no default kernel is set" : "the kernel '" + wanted + "', which does not exist") + "; " + (byName.isEmpty() ? "no kernel has been imported yet: see 'stardust kernel import --help'" : "available: " + String.join(", ", new TreeSet<>(byName.keySet())) + (wanted == null ? ". Choose one with 'stardust kernel set-default NAME'" : "")));
         }
         return found;
     }

@@ -8,51 +8,51 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * A kind of the registry's entries: all keys under a prefix, and what their values are.
+ * A typed table in the cluster state: a key prefix and the codec for the values under it.
  *
- * @param <T> a value
+ * @param <T> the value type
  */
 public final class Kind<T> {
     /** The cluster's hosts, by id. */
     public static final Kind<HostEntry> HOSTS = json(HostDirectory.HOSTS, HostEntry.class);
 
-    /** The boot id of each host whose lease lives. */
+    /** The boot id of each host that holds a valid lease. */
     public static final Kind<String> ALIVE = text(HostDirectory.ALIVE);
 
-    /** When the nodes that were stopped on purpose were. */
+    /** The stop time of each node that was stopped deliberately. */
     public static final Kind<String> STOPPED = text(HostDirectory.STOPPED);
 
-    /** Which host has that name. */
+    /** The host id for each host name. */
     public static final Kind<String> HOST_NAMES = text("host-names/");
 
-    /** The names that hosts had which were given up. */
+    /** The names of the hosts that were removed from the cluster. */
     public static final Kind<String> REMOVED = text(LeaseKeeper.REMOVED);
 
     public static final Kind<DrainEntry> DRAINS = json("drains/", DrainEntry.class);
 
-    /** A host that has none runs a version from before drains. */
+    /** Replication progress by host. A host without an entry runs a version that predates drains. */
     public static final Kind<CopyEntry> COPIES = json("copies/", CopyEntry.class);
 
     public static final Kind<HostLabels> LABELS = json("labels/", HostLabels.class);
 
-    /** Whether the workers of a host's guarded VMs end with its lease. */
+    /** Whether a host kills the workers of its failover-protected VMs when its lease expires. */
     public static final Kind<Boolean> FENCED = json("fenced/", Boolean.class);
 
-    /** The living hosts whose disk is full; each goes with its host's lease. */
+    /** The live hosts whose disk is full. Each entry expires with its host's lease. */
     public static final Kind<Boolean> FULL = json("full/", Boolean.class);
 
     public static final Kind<GuardEntry> GUARDS = json("guards/", GuardEntry.class);
     public static final Kind<ArrivalEntry> ARRIVALS = json("arrivals/", ArrivalEntry.class);
 
-    /** By {@code HOST/VM}, the epoch of a VM that was started elsewhere, and whose disks that host still has. */
+    /** The epoch of each VM that restarted elsewhere while its old host still has its disks, by {@code HOST/VM}. */
     public static final Kind<String> LEFT_BEHIND = text("left-behind/");
 
-    /** Hosts that may have VMs which a recovered registry does not know, or knows elsewhere. */
+    /** Hosts that may have VMs which a recovered cluster state lacks or places on another host. */
     public static final Kind<String> RECLAIMS = text("reclaims/");
 
     public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
 
-    /** How many VMs the file of each has, as JSON. */
+    /** The number of VMs in each deployment's file, as JSON. */
     public static final Kind<String> DEPLOYMENTS = text("deployments/");
 
     public static final Kind<Revision> REVISIONS = json("revisions/", Revision.class);
@@ -64,7 +64,7 @@ public final class Kind<T> {
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
     public static final Kind<Placement> PLACEMENTS = json(Placement.PREFIX, Placement.class);
 
-    /** Room that is kept on a host for a VM which is about to move there. */
+    /** Capacity reservations on the target hosts of VMs that are about to move. */
     public static final Kind<MoveEntry> BOOKINGS = json("moving/", MoveEntry.class);
 
     /** The last migration of each VM. */
@@ -74,13 +74,13 @@ public final class Kind<T> {
     public static final Kind<KernelEntry> KERNELS = json("kernels/", KernelEntry.class);
     public static final Kind<BaseEntry> BASES = json("bases/", BaseEntry.class);
 
-    /** No snapshot has the name of a base. */
+    /** Snapshots by name. They share one namespace with bases. */
     public static final Kind<SnapshotEntry> SNAPSHOTS = json("snapshots/", SnapshotEntry.class);
 
-    /** By what a Linux is started with, the VM that it was as soon as its agent answered. */
+    /** Cached boots: snapshots taken when the guest agent first responded, keyed by the boot configuration. */
     public static final Kind<SnapshotEntry> BOOTS = json("boots/", SnapshotEntry.class);
 
-    /** By the manifest of a disk, the chunk that tells what whoever starts from it reads first: numbers of extents, u32. */
+    /** Prefetch hints by disk manifest: the id of a chunk that lists the extents read first at boot, as u32 values. */
     public static final Kind<String> FIRST_READS = text("first-reads/");
 
     public static final Kind<VolumeEntry> VOLUMES = json("volumes/", VolumeEntry.class);
@@ -89,13 +89,16 @@ public final class Kind<T> {
     /** Settings of the cluster: {@link #DEFAULT_KERNEL}, and each {@link ClusterSetting}. */
     public static final Kind<String> SETTINGS = json("settings/", String.class);
 
-    /** The setting that names the kernel of images which name none. */
+    /** The setting that names the kernel for images that specify none. */
     public static final String DEFAULT_KERNEL = "default-kernel";
 
-    /** The setting with the id of the host that has made the authority of a cluster in plain text. */
+    /**
+     * The setting with the id of the host that created the certificate authority when a plaintext cluster switched to
+     * TLS.
+     */
     public static final String SECURED_BY = "secured-by";
 
-    /** The setting that lives for as long as a new registry waits for the hosts that it was made for. */
+    /** The setting that exists while a newly recovered cluster state waits for its hosts to rejoin. */
     public static final String GATHERING = "gathering";
 
     private static final List<Kind<?>> ALL = List.of(
@@ -152,12 +155,12 @@ public final class Kind<T> {
         return new Kind<>(prefix, value -> value, value -> value);
     }
 
-    /** The kind of that key, if it is one of these. */
+    /** Returns the table that a key belongs to, if any. */
     static Optional<Kind<?>> of(String key) {
         return ALL.stream().filter(kind -> key.startsWith(kind.prefix)).findFirst();
     }
 
-    /** The registry's key of one. */
+    /** Returns the full key of an entry. */
     public String key(String name) {
         return prefix + name;
     }
@@ -170,17 +173,17 @@ public final class Kind<T> {
         return reader.apply(value);
     }
 
-    /** What the registry says of it. */
+    /** Serializes a value. */
     public String write(T value) {
         return writer.apply(value);
     }
 
-    /** Writes one. */
+    /** Returns the operation that writes an entry. */
     public Op put(String name, T value) {
         return new Op.Put(key(name), write(value));
     }
 
-    /** Deletes one. */
+    /** Returns the operation that deletes an entry. */
     public Op delete(String name) {
         return new Op.Delete(key(name));
     }

@@ -1,15 +1,15 @@
 package dev.stardust.vm.catalog;
 
 /**
- * What the registry says of a VM's way to another host: room booked there under {@code moving/VM}, with a lease, and the
- * migration itself under {@code migrations/VM}. Both have these fields.
+ * A VM's move to another host, in the cluster state. The same fields describe the leased capacity reservation ({@code
+ * moving/VM}) and the migration ({@code migrations/VM}).
  *
- * @param attempt id of the migration's attempt
- * @param target id of the host it goes to
- * @param state of a migration, null of a booking
+ * @param attempt id of the migration attempt
+ * @param target id of the target host
+ * @param state the migration's state; null for a reservation
  */
 public record MoveEntry(String attempt, String target, String state) {
-    /** Starts the attempt of a booking for a VM that moves while it is stopped. */
+    /** The prefix of the attempt id in a reservation for a VM that moves while it is stopped. */
     public static final String RELOCATION = "relocation-";
 
     boolean open() {

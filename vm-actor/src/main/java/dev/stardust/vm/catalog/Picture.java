@@ -18,11 +18,11 @@ import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
 
 /**
- * What the registry says, read: the one picture of the cluster that requests are answered and decisions made by.
- * Immutable; a change of one key makes the next picture without reading the others again.
+ * An immutable, parsed view of the cluster state, used to answer requests and make scheduling decisions. A change of
+ * one key produces the next view without parsing the other keys again.
  */
 public final class Picture {
-    /** Of a cluster with nothing in it. */
+    /** The view of an empty cluster. */
     public static final Picture EMPTY =
             new Picture(0, HashTreePMap.empty(), HashTreePMap.empty(), HashTreePMap.empty());
 
@@ -42,7 +42,7 @@ public final class Picture {
         this.unreadable = unreadable;
     }
 
-    /** All that the registry holds. */
+    /** Parses the whole cluster state. */
     public static Picture of(RegistryState state) {
         Picture picture = EMPTY;
         for (Entry entry : state.under("")) {
@@ -51,7 +51,7 @@ public final class Picture {
         return new Picture(state.revision(), picture.values, picture.revisions, picture.unreadable);
     }
 
-    /** The picture after these changes, of which it may have some already. */
+    /** Returns the view after these events. Events that it already includes are harmless. */
     Picture after(List<WatchEvent> events) {
         Picture next = this;
         for (WatchEvent event : events) {
@@ -101,42 +101,42 @@ public final class Picture {
     }
 
     /**
-     * All of a kind, by name.
+     * Returns all entries of a table, by name.
      *
-     * @throws ClusterException INTERNAL when one cannot be read: to take it for none would be worse
+     * @throws ClusterException INTERNAL if an entry cannot be parsed, because treating it as absent would be unsafe
      */
-    @SuppressWarnings("unchecked") // A table holds what its kind has read.
+    @SuppressWarnings("unchecked") // Each table holds only values that its Kind has parsed.
     public <T> Map<String, T> all(Kind<T> kind) {
         for (Map.Entry<String, String> bad : unreadable.entrySet()) {
             if (bad.getKey().startsWith(kind.key(""))) {
                 throw new ClusterException(
                         ErrorCode.INTERNAL,
-                        "this node cannot read what the registry says of " + bad.getKey()
-                                + "; if a newer version wrote it, upgrade this node: " + bad.getValue());
+                        "this node cannot parse the cluster state entry " + bad.getKey() + "; if a newer version wrote it, upgrade this node: " + bad.getValue());
             }
         }
         return (Map<String, T>) table(kind);
     }
 
-    /** One of a kind. */
+    /** Looks up one entry. */
     public <T> Optional<T> find(Kind<T> kind, String name) {
         return Optional.ofNullable(all(kind).get(name));
     }
 
-    /** The one of that name; fails as {@link #missing}. */
+    /** Returns one entry, or throws the error of {@link #missing}. */
     public <T> T require(Kind<T> kind, String what, String name) {
         return find(kind, name).orElseThrow(() -> missing(kind, what, name));
     }
 
-    /** That there is none of that kind and name. */
+    /** Returns the NOT_FOUND error for a missing entry. {@code what} is the command group that lists such entries. */
     public ClusterException missing(Kind<?> kind, String what, String name) {
         return new ClusterException(
                 ErrorCode.NOT_FOUND,
-                "there is no " + what + " " + name + ": see 'stardust " + what + " ls'"
-                        + EditDistance.hint(name, all(kind).keySet()));
+                "there is no " + what + " " + name + ": list them with 'stardust " + what + " ls'" + EditDistance.hint(name, all(kind).keySet()));
     }
 
-    /** Holds while nobody has written, made or deleted it since. */
+    /**
+     * Returns a transaction condition that holds if the entry has not been created, changed or deleted since this view.
+     */
     public Compare unchanged(Kind<?> kind, String name) {
         Long at = revisions.get(kind.key(name));
         return at == null ? new Compare.Absent(kind.key(name)) : new Compare.AtRevision(kind.key(name), at);
@@ -146,7 +146,7 @@ public final class Picture {
         return all(Kind.HOSTS);
     }
 
-    /** Ids of the hosts whose lease lives. */
+    /** Returns the ids of the hosts that hold a valid lease. */
     public Set<String> living() {
         return all(Kind.ALIVE).keySet();
     }
@@ -155,7 +155,7 @@ public final class Picture {
         return all(Kind.VMS);
     }
 
-    /** Where each VM is, by its name. */
+    /** Returns the placement of each VM, by VM name. */
     public Map<String, Placement> placements() {
         return all(Kind.PLACEMENTS);
     }
@@ -164,43 +164,42 @@ public final class Picture {
         return all(Kind.VOLUMES);
     }
 
-    /** The kernels that images start with. */
+    /** Returns the imported kernels and the default kernel. */
     public Kernels kernels() {
         return new Kernels(all(Kind.KERNELS), all(Kind.SETTINGS).get(Kind.DEFAULT_KERNEL));
     }
 
-    /** Ids of the living hosts whose disk is full. */
+    /** Returns the ids of the live hosts whose disk is full. */
     public Set<String> full() {
         return all(Kind.FULL).keySet();
     }
 
-    /** What is known of a host's node. */
+    /** Returns the liveness of a host's node. */
     public HostState stateOf(String host) {
         return living().contains(host)
                 ? HostState.ALIVE
                 : all(Kind.STOPPED).containsKey(host) ? HostState.STOPPED : HostState.DEAD;
     }
 
-    /** Where a VM is; fails with NOT_FOUND if there is none of that name. */
+    /** Returns a VM's placement. Fails with NOT_FOUND if the VM does not exist. */
     public Placement placed(String vm) {
         Placement placement = placements().get(vm);
         if (placement == null || !vms().containsKey(vm)) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "no VM " + vm + ": 'stardust ps' shows those that there are"
-                            + EditDistance.hint(vm, vms().keySet()));
+                    "no VM " + vm + ": list the VMs with 'stardust ps'" + EditDistance.hint(vm, vms().keySet()));
         }
         return placement;
     }
 
-    /** Whether a registry that was just made anew still waits for hosts: what is placed now would all go to the first. */
+    /** Whether a newly recovered cluster state still waits for hosts. VMs placed now would all go to the first host. */
     public boolean isGathering() {
         return find(Kind.SETTINGS, Kind.GATHERING).isPresent()
                 && all(Kind.RECLAIMS).entrySet().stream()
                         .anyMatch(host -> host.getValue().isEmpty() && !living().contains(host.getKey()));
     }
 
-    /** The name of a host whose node would start VMs again from memory that their disks have outlived; empty if there is none. */
+    /** Returns the name of a live host whose older node would restart VMs from stale saved memory, if there is one. */
     public Optional<String> keepsMemory() {
         return living().stream()
                 .map(hosts()::get)
@@ -209,7 +208,7 @@ public final class Picture {
                 .findFirst();
     }
 
-    /** Whether the node of a host knows rules, fences, events and collections. */
+    /** Whether a host's node has at least {@link HostEntry#UPKEEP_LEVEL}. */
     public boolean isUpgraded(String host) {
         return hasLevel(host, HostEntry.UPKEEP_LEVEL);
     }
@@ -223,18 +222,18 @@ public final class Picture {
         return living().stream().allMatch(host -> hasLevel(host, level));
     }
 
-    /** Refuses what an older node would not know of, and undo. */
+    /** Fails with REFUSED if a live node is below {@link HostEntry#UPKEEP_LEVEL}. Such a node could undo the change. */
     public void requireUpgraded() {
         requireLevel(HostEntry.UPKEEP_LEVEL);
     }
 
-    /** The same for what nodes know from that {@link HostEntry#level} on. */
+    /** Fails with REFUSED if a live node is below that {@link HostEntry#level}. */
     public void requireLevel(int level) {
         for (String host : living()) {
             if (!hasLevel(host, level)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + hostName(host) + " runs an older Stardust, which cannot do that: upgrade it first");
+                        "host " + hostName(host) + " runs an older Stardust version that does not support this operation: upgrade it first");
             }
         }
     }
@@ -244,7 +243,7 @@ public final class Picture {
         return new Placement(host, epoch).equals(placements().get(vm));
     }
 
-    /** Why a VM has come to its host, if it was on another. */
+    /** Returns why a VM moved to its current host, if it did. */
     public Optional<String> arrival(String vm) {
         return find(Kind.ARRIVALS, vm)
                 .filter(came -> placements().containsKey(vm)
@@ -252,7 +251,7 @@ public final class Picture {
                 .map(ArrivalEntry::why);
     }
 
-    /** The id of the host where a VM is; fails with REFUSED if nothing can be asked of that. */
+    /** Returns the id of a VM's host. Fails with REFUSED if the host's node is stopped or dead. */
     public String requireAlive(String vm) {
         String host = placed(vm).host();
         switch (stateOf(host)) {
@@ -260,8 +259,7 @@ public final class Picture {
             case STOPPED ->
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "the node on host " + hostName(host) + ", where VM " + vm
-                                + " runs, was stopped: start it again");
+                        "cannot reach VM " + vm + ": the node on its host " + hostName(host) + " was stopped. Start that node again");
             case DEAD ->
                 throw new ClusterException(
                         ErrorCode.REFUSED, "VM " + vm + " is lost: its host " + hostName(host) + " is dead");
@@ -277,21 +275,16 @@ public final class Picture {
                 .findFirst()
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.NOT_FOUND,
-                        "no host " + nameOrId + ": 'stardust node ls' shows those that there are"
-                                + EditDistance.hint(
-                                        nameOrId,
-                                        hosts().values().stream()
-                                                .map(HostEntry::name)
-                                                .toList())));
+                        "no host " + nameOrId + ": list the hosts with 'stardust node ls'" + EditDistance.hint(nameOrId, hosts().values().stream().map(HostEntry::name).toList())));
     }
 
-    /** A host's name for people; its id when it is not known. */
+    /** Returns a host's name, or its id if the host is unknown. */
     public String hostName(String id) {
         HostEntry host = hosts().get(id);
         return host == null ? id : host.name();
     }
 
-    /** The host that a VM is on its way to: a booking counts until its migration is written down, which then counts. */
+    /** Returns the target host of a VM that is moving. The reservation decides until the migration is recorded. */
     public Optional<String> goingTo(String vm) {
         MoveEntry booking = all(Kind.BOOKINGS).get(vm);
         MoveEntry migration = all(Kind.MIGRATIONS).get(vm);
@@ -320,7 +313,7 @@ public final class Picture {
         }
     }
 
-    /** Whether the target of a migration that is not committed yet may run the VM: then no other host may. */
+    /** Whether the target of an uncommitted migration may already be running the VM. No other host may run it then. */
     public boolean mayRunAhead(String vm) {
         return find(Kind.MIGRATIONS, vm)
                 .filter(MoveEntry::open)
@@ -329,25 +322,25 @@ public final class Picture {
                 .isPresent();
     }
 
-    /** Whether a host has died, and its timers have ended what it had of a VM. */
+    /** Whether a host is dead and its fencing timers are known to have killed its instance of the VM. */
     public boolean hasKilled(String host, String vm) {
         return !living().contains(host)
                 && find(Kind.FENCED, host).orElse(false)
                 && find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
     }
 
-    /** What a VM takes of a host's memory: its guest's RAM and what runs it. */
+    /** Returns the memory that a VM needs on a host: guest RAM plus hypervisor overhead. */
     public int costMib(VmEntry vm, String host) {
         HostEntry on = hosts().get(host);
         return vm.spec().costMib(on == null ? Hypervisor.AUTO : on.runs(vm.spec()));
     }
 
-    /** Why a host's CPU is none for a VM; see {@link HostEntry#unfitFor}. */
+    /** Returns why a host's CPU cannot run a VM; see {@link HostEntry#unfitFor}. */
     public Optional<String> unfit(VmEntry vm, String host) {
         return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec()));
     }
 
-    /** The VMs that have a volume, running or not. */
+    /** Returns the VMs that mount a volume, running or not. */
     public List<String> usersOf(String volume) {
         return vms().entrySet().stream()
                 .filter(vm -> vm.getValue().spec().extras().volumes().stream()
@@ -370,12 +363,7 @@ public final class Picture {
             if (volume.readOnly() || usersOf(volume.name()).size() > 1) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "VM " + vm
-                                + " cannot move: a volume goes along only with a VM that writes to it and has it alone, and "
-                                + volume.name() + " is "
-                                + (volume.readOnly()
-                                        ? "read-only"
-                                        : "in " + String.join(", ", usersOf(volume.name()))));
+                        "cannot move VM " + vm + ": its volume " + volume.name() + " is " + (volume.readOnly() ? "read-only" : "shared by " + String.join(", ", usersOf(volume.name()))) + ". A volume can move only with a VM that is its only user and mounts it read-write");
             }
         }
     }

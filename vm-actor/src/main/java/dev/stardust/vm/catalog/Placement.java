@@ -3,22 +3,22 @@ package dev.stardust.vm.catalog;
 import com.fasterxml.jackson.annotation.JsonProperty;
 
 /**
- * The value of the registry key {@code placements/VM}: where a VM lives.
+ * The host that owns a VM, under the cluster state key {@code placements/VM}.
  *
  * @param host id of the host
- * @param epoch grows by one with each change of place
+ * @param epoch increases by one each time the placement changes
  */
 public record Placement(@JsonProperty(required = true) String host, @JsonProperty(required = true) long epoch) {
-    /** Prefix of the registry's keys of placements. */
+    /** The key prefix of placements in the cluster state. */
     public static final String PREFIX = "placements/";
 
     public Placement {
         if (host == null || host.isEmpty() || epoch < 0) {
-            throw new IllegalArgumentException("a placement needs a host and an epoch from 0 on");
+            throw new IllegalArgumentException("a placement needs a host and a non-negative epoch");
         }
     }
 
-    /** The registry's key of a VM's placement. */
+    /** Returns the cluster state key of a VM's placement. */
     public static String key(String vm) {
         return PREFIX + vm;
     }
@@ -28,9 +28,9 @@ public record Placement(@JsonProperty(required = true) String host, @JsonPropert
     }
 
     /**
-     * Reads a registry value.
+     * Parses a stored placement.
      *
-     * @throws IllegalArgumentException when the text is not such a record; the message names the key
+     * @throws IllegalArgumentException if the JSON is not a placement; the message names the key
      */
     public static Placement parse(String vm, String json) {
         try {

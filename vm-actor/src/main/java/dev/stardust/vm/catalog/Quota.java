@@ -1,4 +1,7 @@
 package dev.stardust.vm.catalog;
 
-/** The value of {@code quotas/DEPLOYMENT}: the most that its VMs may be and take together; 0 for no limit. */
+/**
+ * Limits the number of VMs and the total memory of a deployment, under the cluster state key {@code quotas/DEPLOYMENT}.
+ * 0 means no limit.
+ */
 public record Quota(int vms, long memoryMib) {}

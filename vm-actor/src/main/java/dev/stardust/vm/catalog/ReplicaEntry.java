@@ -12,52 +12,53 @@ import java.util.Map;
 import java.util.function.UnaryOperator;
 
 /**
- * The value of {@code replicas/VOLUME}: what a guest has flushed to a volume, as chunks of the ring. Ids are hex.
+ * The replica of a volume in the chunk store, under the cluster state key {@code replicas/VOLUME}: a base manifest plus
+ * a chain of the write batches that the guest has flushed since. Ids are hex.
  *
- * @param holder id of the host whose own copy has all this, and may have more
- * @param base the manifest of what it had at one moment
- * @param head the last batch of writes; null if there is none
- * @param since the last batch that {@code base} has in it, or null
- * @param bytes of the batches after that
- * @param batches their number
+ * @param holder id of the host whose local copy has all of this data, and possibly newer writes
+ * @param base the manifest of the volume at an earlier point in time
+ * @param head the newest write batch, or null
+ * @param since the newest batch that {@code base} includes, or null
+ * @param bytes the size of the batches after {@code since}
+ * @param batches the number of those batches
  */
 public record ReplicaEntry(String holder, String base, String head, String since, long bytes, int batches) {
-    /** One without batches. */
+    /** Creates a replica without batches. */
     public static ReplicaEntry of(String holder, String base) {
         return new ReplicaEntry(holder, base, null, null, 0, 0);
     }
 
-    /** The same with one batch more, of that host. */
+    /** Returns a copy with one more batch, written by host {@code writer}. */
     public ReplicaEntry plus(String writer, String batch, long batchBytes) {
         return new ReplicaEntry(writer, base, batch, since, bytes + batchBytes, batches + 1);
     }
 
-    /** The same on a manifest that has all of an earlier one in it. */
+    /** Returns a copy whose base is {@code folded}, a manifest that includes all batches of {@code earlier}. */
     public ReplicaEntry after(ReplicaEntry earlier, String folded) {
         return new ReplicaEntry(holder, folded, head, earlier.head, bytes - earlier.bytes, batches - earlier.batches);
     }
 
-    /** The chunk of a batch; zeros for none. */
+    /** Returns the chunk id of a batch, or the zero id for null. */
     public static ChunkId id(String batch) {
         return batch == null ? ChunkId.ZERO : ChunkId.ofHex(batch);
     }
 
-    /** The batches that its base lacks, the oldest first. */
+    /** Returns the batches that the base does not include, oldest first. */
     public List<Map.Entry<ChunkId, WriteBatch>> chain(ChunkSource source) throws IOException {
         return WriteBatch.chain(id(since), id(head), source);
     }
 
     /**
-     * What writes a volume's entry for a VM, if that still has its place.
+     * Returns the transaction that updates a volume's replica, provided that the VM still has that placement.
      *
-     * @param next makes it of the one before, or of null
+     * @param next computes the new entry from the previous one, which may be null
      */
     public static Change<ReplicaEntry> change(
             Picture picture, String volume, String vm, Placement place, UnaryOperator<ReplicaEntry> next) {
         if (!picture.isAt(vm, place.host(), place.epoch())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm + " was given to another host, and may not write to " + volume + " here");
+                    "VM " + vm + " now belongs to another host, so this host may no longer write to its volume " + volume);
         }
         ReplicaEntry entry = next.apply(picture.find(Kind.REPLICAS, volume).orElse(null));
         return new Change<>(

@@ -26,15 +26,16 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * A deployment file as it was deployed, the value of {@code revisions/DEPLOYMENT@NUMBER}; or is to be, of {@code plans/ID}.
+ * A stored deployment file: either a deployed revision ({@code revisions/DEPLOYMENT@NUMBER} in the cluster state) or a
+ * saved plan ({@code plans/ID}).
  *
- * @param file its name, by which it is read as YAML or JSON
- * @param packed its text by gzip; null if that is too long to be kept
- * @param counts numbers of replicas that take the place of the file's, by the names of its entries
- * @param made when, as of ISO 8601
- * @param note how it came about, for the user
- * @param prune of a plan: whether it stops VMs that the file has no more
- * @param freshDisks of a plan: VMs that begin with their images again
+ * @param file the file name, which selects YAML or JSON
+ * @param packed the gzipped text; null if it is too large to store
+ * @param counts overrides of the replica counts, by entry name
+ * @param made the creation time, ISO 8601
+ * @param note the cause of the revision, as shown to the user
+ * @param prune for a plan, whether it stops VMs that are no longer in the file
+ * @param freshDisks for a plan, the VMs whose disks are reset to their images
  */
 public record Revision(
         String file,
@@ -44,7 +45,7 @@ public record Revision(
         String note,
         boolean prune,
         Set<String> freshDisks) {
-    /** In base64 it fits a value of the registry. */
+    /** Keeps the base64 form below the size limit of a value in the cluster state. */
     private static final int MOST_PACKED_BYTES = 40 << 10;
 
     private static final int NUMBER_DIGITS = 6;
@@ -54,7 +55,7 @@ public record Revision(
         freshDisks = new TreeSet<>(freshDisks);
     }
 
-    /** One of this moment. */
+    /** Creates a revision with the current time. */
     public static Revision of(
             String file, String text, Map<String, Integer> counts, String note, boolean prune, Set<String> freshDisks) {
         ByteArrayOutputStream packed = new ByteArrayOutputStream();
@@ -73,11 +74,11 @@ public record Revision(
                 freshDisks);
     }
 
-    /** The file; REFUSED if it was not kept. */
+    /** Returns the file's text. Fails with REFUSED if it was too large to store. */
     public String text() {
         if (packed == null) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, file + " is too long for the cluster to keep: deploy the file itself");
+                    ErrorCode.REFUSED, file + " was too large to store in the cluster state: deploy your own copy of the file with" + " 'stardust deploy'");
         }
         try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
@@ -97,17 +98,17 @@ public record Revision(
         }
     }
 
-    /** The same with another note. */
+    /** Returns a copy with another note. */
     public Revision noted(String other) {
         return new Revision(file, packed, counts, made, other, prune, freshDisks);
     }
 
-    /** What one is called in the registry. */
+    /** Returns the name of a revision's entry in the cluster state. */
     public static String name(String deployment, int number) {
         return deployment + "@" + String.format(Locale.ROOT, "%0" + NUMBER_DIGITS + "d", number);
     }
 
-    /** Those of a deployment by their numbers. */
+    /** Returns the revisions of a deployment, by number. */
     public static NavigableMap<Integer, Revision> all(Picture picture, String deployment) {
         NavigableMap<Integer, Revision> all = new TreeMap<>();
         picture.all(Kind.REVISIONS).forEach((name, revision) -> {

@@ -25,7 +25,7 @@ public record RolloutEntry(
         String previousSize,
         String note,
         String failure) {
-    /** How far a rollout is. */
+    /** The state of a rollout. */
     public enum State {
         UPDATING("updating"),
         ROLLING_BACK("rolling back"),
@@ -50,7 +50,7 @@ public record RolloutEntry(
      */
     public record Step(Stage stage, VmEntry other) {}
 
-    /** How far a step is. */
+    /** The state of a step. */
     public enum Stage {
         WAITING,
         WRITTEN,

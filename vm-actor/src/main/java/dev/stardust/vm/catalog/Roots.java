@@ -21,12 +21,15 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** What chunks are kept for: manifests, single chunks and copies of volumes, each with who needs it. Not thread safe. */
+/**
+ * The root set for garbage collection of chunks: the manifests, single chunks and volume replicas that are in use, each
+ * with its owner for error messages. Not thread-safe.
+ */
 public final class Roots {
     private static final String MANIFEST = "m";
     private static final String CHUNK = "c";
 
-    /** Keys that no {@link Kind} has, and that name no chunk. */
+    /** Keys that belong to no {@link Kind} and reference no chunks. */
     private static final List<String> OTHERS = List.of(RingSnapshot.KEY, HostDirectory.FORMER, "cluster");
 
     private static final Set<Kind<?>> WITHOUT_CHUNKS = Set.of(
@@ -54,30 +57,30 @@ public final class Roots {
             Kind.MIGRATIONS,
             Kind.SETTINGS);
 
-    /** By a letter for the kind and the id in hex. */
+    /** The owner of each root. The key is a type letter followed by the hex id. */
     private final Map<String, String> needed = new TreeMap<>();
 
     private final Map<ReplicaEntry, String> copies = new HashMap<>();
 
-    /** Whether an entry of that key may name chunks. */
+    /** Whether the cluster state entry with that key may reference chunks. */
     public static boolean mayNameChunks(String key) {
         return Kind.of(key).map(kind -> !WITHOUT_CHUNKS.contains(kind)).orElseGet(() -> OTHERS.stream()
                 .noneMatch(other -> other.endsWith("/") ? key.startsWith(other) : key.equals(other)));
     }
 
-    /** Adds those of an entry of the registry; fails with REFUSED if it cannot tell them. */
+    /** Adds the roots of a cluster state entry. Fails with REFUSED if they cannot be determined. */
     public void add(Entry entry) {
         String key = entry.key();
         try {
             if (mayNameChunks(key)) {
                 Kind<?> kind =
-                        Kind.of(key).orElseThrow(() -> new IllegalArgumentException("this version does not know it"));
+                        Kind.of(key).orElseThrow(() -> new IllegalArgumentException("this Stardust version does not recognize the key"));
                 add(kind.read(entry.value()), kind, key);
             }
         } catch (IllegalArgumentException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "nothing is freed, since the registry's entry " + key + " may name chunks: " + e.getMessage());
+                    "garbage collection freed nothing, because the cluster state entry " + key + " may reference chunks: " + e.getMessage());
         }
     }
 
@@ -112,11 +115,11 @@ public final class Roots {
         } else if (kind == Kind.FIRST_READS) {
             put(CHUNK, (String) value, who);
         } else {
-            throw new IllegalArgumentException("this version cannot tell which");
+            throw new IllegalArgumentException("this Stardust version cannot determine which chunks");
         }
     }
 
-    /** Adds all that a VM is made of. */
+    /** Adds everything that a VM references. */
     public void add(ResolvedSpec vm, String who) {
         add(vm.disks(), vm.linux(), who);
         state(vm.memory(), vm.state(), vm.hypervisor(), who);
@@ -146,7 +149,7 @@ public final class Roots {
         Stream.of(files).filter(Objects::nonNull).forEach(file -> manifest(file.manifest(), who));
     }
 
-    /** Adds a manifest, unless that is null or zeros. */
+    /** Adds a manifest. A null or zero id is ignored. */
     public void manifest(String id, String who) {
         put(MANIFEST, id, who);
     }
@@ -157,7 +160,7 @@ public final class Roots {
         }
     }
 
-    /** As they are now. */
+    /** Returns an independent copy. */
     public Roots copy() {
         Roots copy = new Roots();
         copy.needed.putAll(needed);
@@ -165,17 +168,17 @@ public final class Roots {
         return copy;
     }
 
-    /** Manifests and single chunks as texts, for {@link #addTold} on another host. */
+    /** Serializes the manifests and single chunks for {@link #addTold} on another host. */
     public List<String> told() {
         return List.copyOf(needed.keySet());
     }
 
-    /** Adds one that another host has told. */
+    /** Adds a root that another host reported. */
     public void addTold(String root) {
-        put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), "a VM or volume of a host");
+        put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), "a VM or volume on a host");
     }
 
-    /** Names all chunks, some of them several times. */
+    /** Passes every reachable chunk to {@code keep}, possibly more than once. */
     public void forEach(ChunkSource pieces, Consumer<ChunkId> keep) throws IOException {
         String who = "";
         try {
@@ -197,8 +200,7 @@ public final class Roots {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "nothing is freed, since it cannot be told what " + who + " needs; remove that if it is lost: "
-                            + e.getMessage(),
+                    "garbage collection freed nothing, because it cannot list the chunks of " + who + "; if its data is lost, remove it: " + e.getMessage(),
                     e);
         }
     }

@@ -15,21 +15,17 @@ final class SaveRestrictions {
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm.name()
-                            + " was started by a BIOS, and the state of such a VM can be neither saved nor moved: start"
-                            + " its CD without 'boot: bios' (--iso-boot=fast) if it is to move");
+                    "cannot save or move VM " + vm.name() + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
         }
         requireNoFolders(vm);
     }
 
-    /** Refuses a VM that has a folder of its host. */
+    /** Refuses a VM that mounts a host directory. */
     static void requireNoFolders(ResolvedSpec vm) {
         if (!vm.extras().folders().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm.name() + " has a folder of its host ("
-                            + vm.extras().folders().get(0).folder()
-                            + "), which no other host has: it can be neither moved nor kept as a base or snapshot, and is packed only once it is stopped");
+                    "VM " + vm.name() + " mounts a host directory (" + vm.extras().folders().get(0).folder() + "), so it cannot be moved or saved as a base or snapshot, and it must be stopped before it" + " is packed");
         }
     }
 
@@ -40,8 +36,7 @@ final class SaveRestrictions {
             String names = vm.extras().volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm.name() + " has volumes (" + names
-                            + "), which a base cannot have: keep it by 'snapshot create'");
+                    "VM " + vm.name() + " has volumes (" + names + "), which a base cannot include: use 'stardust snapshot create' instead");
         }
     }
 }

@@ -20,16 +20,16 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The value of the registry key {@code snapshots/NAME}: a VM as it was at one moment. Its content never changes once it is made.
+ * A snapshot of a VM, under the cluster state key {@code snapshots/NAME}. Its content is immutable.
  *
- * @param spec the VM, with its disks of that moment, and with its memory and state if it ran
- * @param made when, as of ISO 8601
- * @param message what its owner notes of it, or null
- * @param parent the snapshot that the VM had come from or that was made of it before, or null
- * @param ownBytes what the chunk store had not before
- * @param pausedUs how long the guest stood still for it
- * @param scheduled true if its VM's policy made it, and may remove it; else null
- * @param part what it holds alone, or null; the ids of its disks then only tell how these were
+ * @param spec the VM with its saved disks, and with its memory and device state if it was running
+ * @param made the creation time, ISO 8601
+ * @param message the user's note, or null
+ * @param parent the snapshot that the VM last started from or was last saved to, or null
+ * @param ownBytes the bytes that the snapshot added to the chunk store
+ * @param pausedUs how long the guest was paused
+ * @param scheduled true if the VM's snapshot schedule created it and may remove it, otherwise null
+ * @param part set for a partial snapshot, whose disk ids only serve to detect later disk changes; otherwise null
  * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC} and {@link #UNFLUSHED}; null for none
  * @param revision the revision of its deployment that the VM ran, or null
  */
@@ -47,7 +47,7 @@ public record SnapshotEntry(
     /** Marks a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";
 
-    /** Marks a snapshot that was taken unasked, to save state that a restore, a reset or a failover replaced. */
+    /** Marks a snapshot that was taken automatically, to save state that a restore, a reset or a failover replaced. */
     public static final String AUTOMATIC = "automatic";
 
     /** Marks a disk snapshot that may lack recent writes, because the guest could not flush them. */
@@ -71,17 +71,17 @@ public record SnapshotEntry(
     }
 
     /**
-     * A part of a VM.
+     * The content of a partial snapshot, which has no disks.
      *
-     * @param type {@link #MEMORY}, with processors and devices, or {@link #DEVICE}
-     * @param devices what these told of themselves
+     * @param type {@link #MEMORY}, which includes vCPUs and devices, or {@link #DEVICE}
+     * @param devices the reports of the devices
      */
     public record Part(String type, JsonNode devices) {
         public static final String MEMORY = "memory";
         public static final String DEVICE = "device";
     }
 
-    /** One with its disks. */
+    /** Creates a snapshot that includes disks. */
     public SnapshotEntry(
             ResolvedSpec spec,
             String made,
@@ -93,17 +93,17 @@ public record SnapshotEntry(
         this(spec, made, message, parent, ownBytes, pausedUs, scheduled, null);
     }
 
-    /** One that somebody asked for. */
+    /** Creates a snapshot that a user requested. */
     public SnapshotEntry(ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs) {
         this(spec, made, message, parent, ownBytes, pausedUs, null);
     }
 
-    /** Whether it has memory, and not disks alone. */
+    /** Whether the snapshot includes memory. */
     public boolean ran() {
         return spec.memory() != null;
     }
 
-    /** The same, with another parent. */
+    /** Returns a copy with another parent. */
     public SnapshotEntry after(String other) {
         return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks, revision);
     }
@@ -140,23 +140,22 @@ public record SnapshotEntry(
                 .isPresent();
     }
 
-    /** Its VM, for what needs the disks; REFUSED if it has none. */
+    /** Returns the saved VM for an operation that needs its disks. Fails with REFUSED for a partial snapshot. */
     public ResolvedSpec whole(String snapshot) {
         if (part != null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "snapshot " + snapshot + " is of type " + part.type() + " and has no disks, so it serves VM "
-                            + spec.name() + " alone: make one without --type");
+                    "snapshot " + snapshot + " is of type " + part.type() + " and has no disks, so it can be used only with VM " + spec.name() + ": create a snapshot without --type");
         }
         return spec;
     }
 
-    /** What keeps a VM that was just saved as {@code now} from going on from this memory. */
+    /** Returns why a VM whose current state is {@code now} cannot resume this snapshot's memory, or empty if it can. */
     public Optional<String> unfitFor(ResolvedSpec now) {
 
         return contents(spec).equals(contents(now))
                 ? Optional.empty()
-                : Optional.of("its disks or volumes have changed since, and memory fits only those of its moment");
+                : Optional.of("the VM's disks or volumes have changed since the snapshot, so they no longer match the" + " saved memory");
     }
 
     private static List<String> contents(ResolvedSpec vm) {
@@ -166,12 +165,12 @@ public record SnapshotEntry(
                 .toList();
     }
 
-    /** The VM goes back to it. */
+    /** Returns the spec that restores the original VM to this snapshot. */
     public ResolvedSpec back(String snapshot) {
         return spec.goingOn(snapshot, spec.name(), spec.networks(), true);
     }
 
-    /** Another VM that begins as this one, with a name and addresses of its own. */
+    /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
         return whole(snapshot)
                 .goingOn(
@@ -182,9 +181,9 @@ public record SnapshotEntry(
     }
 
     /**
-     * A VM that is to start from it.
+     * Resolves the spec of a new VM that starts from this snapshot.
      *
-     * @throws ClusterException USAGE when what is asked for is not what was saved
+     * @throws ClusterException USAGE if the request conflicts with the snapshot
      */
     public ResolvedSpec begin(VmSpec wanted) {
         String snapshot = wanted.base();
@@ -193,7 +192,7 @@ public record SnapshotEntry(
         if (!folders.isEmpty()) {
             if (ran() || spec.linux() == null) {
                 throw refused(
-                        wanted, "which can take a folder only if it boots a Linux from its disks: leave folders out");
+                        wanted, "which can mount a host directory only if it boots Linux from its disks instead of resuming" + " memory: remove the 'folder' mounts");
             }
             began = began.withFolders(folders);
         }
@@ -202,23 +201,21 @@ public record SnapshotEntry(
                 || !wanted.workload().equals(Workload.OF_IMAGE)) {
             throw refused(
                     wanted,
-                    "which has its disks, devices and command: leave images, volumes, " + DeviceKinds.names()
-                            + ", command, env, secrets and health out");
+                    "which already defines the disks, devices and command: remove image, disks, volumes, " + DeviceKinds.names() + ", command, env, secrets and health");
         }
         if (wanted.memoryMib() != 0 && wanted.memoryMib() != spec.memoryMib()) {
             throw refused(
-                    wanted, "which has " + spec.memoryMib() + " MiB of memory: leave memory out or give just that");
+                    wanted, "which has " + spec.memoryMib() + " MiB of memory: omit 'memory' or set it to that size");
         }
         if (!wanted.cpus().equals(Cpus.ONE) && !wanted.cpus().equals(spec.cpus())) {
             throw refused(
                     wanted,
-                    "which has " + spec.cpus().count() + " CPUs ("
-                            + spec.cpus().template().label() + "): leave cpus and cpu out or give just that");
+                    "which has " + spec.cpus().count() + " CPUs (" + spec.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
         return wanted.networks().isEmpty() ? began : began.withNetworks(networks(wanted));
     }
 
-    /** Those of the snapshot, with ports, addresses and limits as they are asked for. */
+    /** Returns the requested networks. They must match the snapshot's, except for ports, addresses and limits. */
     private List<ResolvedSpec.Nic> networks(VmSpec wanted) {
         List<ResolvedSpec.Nic> nics = new ArrayList<>();
         for (VmSpec.Network network : wanted.networks()) {
@@ -235,8 +232,7 @@ public record SnapshotEntry(
                 || nics.size() != spec.networks().size()) {
             throw refused(
                     wanted,
-                    "whose networks are " + words(spec.networks())
-                            + ": leave networks out, or give the same with other ports");
+                    "whose networks are " + words(spec.networks()) + ": omit 'networks' or list the same networks (ports may differ)");
         }
         return nics;
     }

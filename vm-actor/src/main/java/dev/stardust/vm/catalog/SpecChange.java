@@ -9,12 +9,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** What another spec means for a VM that is there. Pure. */
+/** Pure functions that compare and merge an existing VM's spec with a new spec during a deploy or a restore. */
 public final class SpecChange {
     /** The field that users see for a disk that grows. */
     public static final String DISK_SIZE = "diskSize";
 
-    /** Fields of {@link ResolvedSpec} in the words of deployment files. */
+    /** The deployment file's names for fields of {@link ResolvedSpec}. */
     private static final Map<String, String> WORDS = new LinkedHashMap<>();
 
     static {
@@ -29,11 +29,11 @@ public final class SpecChange {
     private SpecChange() {}
 
     /**
-     * The new spec with the disks that the VM has, and the Linux that was started from them: an image that has another
-     * content by now is not what the VM wrote on. Disks that it had not are added.
+     * Returns the new spec with the VM's existing disks and the Linux that booted from them. The VM's writes are
+     * relative to the old image content, even if the image has since been replaced. New disks are added.
      *
-     * @param sameCommand whether the file says of its command what it said before: then what is there of the image's
-     *     stays, too
+     * @param sameCommand whether the file's command settings are unchanged; the old image's defaults are then kept
+     *     too
      */
     public static ResolvedSpec keepingDisks(ResolvedSpec before, ResolvedSpec wanted, boolean sameCommand) {
         List<ResolvedSpec.Disk> disks = new ArrayList<>();
@@ -52,7 +52,7 @@ public final class SpecChange {
                 disks, bothLinux ? before.linux() : wanted.linux(), oldCommand ? before.workload() : wanted.workload());
     }
 
-    /** Whether a disk's image is not, or no longer, what the VM's disk was made of. */
+    /** Whether the image requested for any disk differs from the image that the disk was created from. */
     public static boolean hasOtherImages(ResolvedSpec before, ResolvedSpec wanted) {
         for (int i = 0; i < Math.min(before.disks().size(), wanted.disks().size()); i++) {
             if (!before.disks().get(i).origin().equals(wanted.disks().get(i).origin())) {
@@ -130,7 +130,7 @@ public final class SpecChange {
         return differences(has, next.hypervisor() == Hypervisor.AUTO ? next.on(has.hypervisor()) : next);
     }
 
-    /** Whether a disk that the VM may have written to would show its image alone. */
+    /** Whether a writable disk would become read-only, which would hide the VM's writes. */
     public static boolean hidesWrites(ResolvedSpec before, ResolvedSpec wanted) {
         for (int i = 0; i < Math.min(before.disks().size(), wanted.disks().size()); i++) {
             if (wanted.disks().get(i).readOnly() && !before.disks().get(i).readOnly()) {
@@ -140,7 +140,7 @@ public final class SpecChange {
         return false;
     }
 
-    /** The new spec with the addresses that the VM's networks have, where it names no others. */
+    /** Returns the new spec with the VM's current network addresses, unless it sets another MAC address. */
     public static ResolvedSpec keepingAddresses(ResolvedSpec made, ResolvedSpec wanted) {
         List<ResolvedSpec.Nic> nics = new ArrayList<>(wanted.networks());
         for (int i = 0; i < Math.min(nics.size(), made.networks().size()); i++) {
@@ -156,23 +156,23 @@ public final class SpecChange {
         return wanted.withNetworks(nics);
     }
 
-    /** Whether a VM that is {@code made} by a host is what {@code wanted} asks for. */
+    /** Whether the VM that a host created as {@code made} satisfies {@code wanted}. */
     public static boolean isMade(ResolvedSpec made, ResolvedSpec wanted) {
         ResolvedSpec has = made.asWanted();
-        // One that was started anew since it came from saved memory has nothing of that.
+        // A VM that has rebooted since it resumed saved memory no longer refers to that memory.
         ResolvedSpec same = keepingAddresses(has, has.base() == null ? wanted.booting() : wanted);
         return differences(has, same.hypervisor() == Hypervisor.AUTO ? same.on(has.hypervisor()) : same)
                 .isEmpty();
     }
 
-    /** What differs so that the VM has to be started anew, in the words of deployment files; empty if nothing does. */
+    /** Returns the changed fields that require a restart, named as in a deployment file. */
     public static List<String> differences(ResolvedSpec before, ResolvedSpec after) {
         JsonNode old = compared(before);
         JsonNode now = compared(after);
         TreeSet<String> fields = new TreeSet<>();
         old.fieldNames().forEachRemaining(fields::add);
         now.fieldNames().forEachRemaining(fields::add);
-        fields.remove("spread"); // Of interest only when it is placed.
+        fields.remove("spread"); // It matters only for placement.
         TreeSet<String> different = new TreeSet<>();
         for (String field : fields) {
             if (field.equals("extras")) {
@@ -184,7 +184,7 @@ public final class SpecChange {
         return List.copyOf(different);
     }
 
-    /** How large a volume is, is its own matter: it grows only while no VM has it. */
+    /** Ignores volume sizes: a volume is resized separately, and only while no VM uses it. */
     private static JsonNode compared(ResolvedSpec spec) {
         ResolvedSpec wanted = spec.asWanted().withId(null);
         return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream()

@@ -18,7 +18,7 @@ import java.util.TreeSet;
 
 /** Looks up the images, bases and kernels that a VM's spec names. */
 final class SpecResolver {
-    /** The least size of a disk whose system can use it; only what is written takes room. */
+    /** The default minimum size of a root disk that can grow. Only written blocks use host space. */
     private static final long ROOM_BYTES = 10L << 30;
 
     private SpecResolver() {}
@@ -57,32 +57,27 @@ final class SpecResolver {
     private static ResolvedSpec fromBase(VmSpec spec, BaseEntry base) {
         if (!spec.disks().isEmpty()) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "VM " + spec.name() + " starts from a base, which has its disks: name no images");
+                    ErrorCode.USAGE, "VM " + spec.name() + " starts from a base, which already defines the disks: remove 'image' and 'disks'");
         }
         if (!spec.networks().isEmpty() || !spec.extras().equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from a base, whose devices are its disks alone: leave networks,"
-                            + " volumes, " + DeviceKinds.names() + " out");
+                    "VM " + spec.name() + " starts from a base, which supports no devices other than its disks: remove networks," + " volumes, " + DeviceKinds.names());
         }
         if (!spec.workload().equals(Workload.OF_IMAGE)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from a base, whose command runs already: leave command, env, secrets"
-                            + " and health out");
+                    "VM " + spec.name() + " starts from a base, whose command is already running: remove command, env, secrets and health");
         }
         if (spec.memoryMib() != 0 && spec.memoryMib() != base.memoryMib()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib()
-                            + " MiB of memory: leave memory out or give just that");
+                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib() + " MiB of memory: omit 'memory' or set it to that size");
         }
         if (!spec.cpus().equals(Cpus.ONE) && !spec.cpus().equals(base.cpus())) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has "
-                            + base.cpus().count() + " CPUs ("
-                            + base.cpus().template().label() + "): leave cpus and cpu out or give just that");
+                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.cpus().count() + " CPUs (" + base.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
         return new ResolvedSpec(
                 spec.name(),
@@ -109,15 +104,14 @@ final class SpecResolver {
         if (wanted < image.sizeBytes()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + vm + " is to have a disk of " + disk.sizeMib() + " MiB, but the image " + disk.image()
-                            + " has " + ((image.sizeBytes() + (1 << 20) - 1) >> 20) + " MiB: give at least that");
+                    "VM " + vm + " requests a disk of " + disk.sizeMib() + " MiB, but the image " + disk.image() + " needs " + ((image.sizeBytes() + (1 << 20) - 1) >> 20) + " MiB: request at least that size");
         }
         return wanted == image.sizeBytes()
                 ? new Disk(image.manifest(), disk.readOnly(), disk.limit())
                 : new Disk(sizes.larger(image.manifest(), wanted), disk.readOnly(), disk.limit(), image.manifest());
     }
 
-    /** How the first disk's image starts, or null if the VM starts something else. */
+    /** Returns the boot settings of the first disk's image, or null if the VM boots something else. */
     private static ImageBoot start(VmSpec spec, Map<String, ImageEntry> images) {
         boolean other = spec.boot().kernel() != null
                 || spec.extras().cd() != null
@@ -128,12 +122,7 @@ final class SpecResolver {
         if (start == null && forAgent) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name()
-                            + " has a command, environment, secrets, volumes or a health check, which only a"
-                            + " VM takes that starts from an image with an agent in it: "
-                            + (spec.disks().isEmpty()
-                                    ? "name an image"
-                                    : "'stardust image ls' shows which do; import a root without a kernel with --boot"));
+                    "VM " + spec.name() + " has a command, environment, secrets, volumes or a health check, so it must boot from an" + " image with the guest agent: " + (spec.disks().isEmpty() ? "specify an image" : "'stardust image ls' shows which images boot; import a root file system without a kernel" + " with 'stardust image import --boot'"));
         }
         return start;
     }
@@ -157,11 +146,7 @@ final class SpecResolver {
         if (found == null) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "VM " + vm + " needs the " + kind + " '" + name + "', which is not there; "
-                            + (known.isEmpty()
-                                    ? "there is none yet: see 'stardust " + kind + " --help'"
-                                    : "there are " + String.join(", ", new TreeSet<>(known.keySet()))
-                                            + EditDistance.hint(name, known.keySet())));
+                    "VM " + vm + " needs the " + kind + " '" + name + "', which does not exist; " + (known.isEmpty() ? "the cluster has no " + kind + "s yet: see 'stardust " + kind + " --help'" : "available: " + String.join(", ", new TreeSet<>(known.keySet())) + EditDistance.hint(name, known.keySet())));
         }
         return found;
     }

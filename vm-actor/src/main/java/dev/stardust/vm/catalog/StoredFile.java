@@ -1,7 +1,7 @@
 package dev.stardust.vm.catalog;
 
 /**
- * A file in the ring.
+ * A reference to a file in the chunk store.
  *
  * @param manifest id of the root chunk of its manifest, hex
  * @param sizeBytes its size

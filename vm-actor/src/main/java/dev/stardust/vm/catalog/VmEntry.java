@@ -13,21 +13,23 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The value of the registry key {@code vms/NAME}.
+ * The desired state of a VM, under the cluster state key {@code vms/NAME}.
  *
- * @param spec what the VM is made of
- * @param deployment the deployment it belongs to, empty for a VM that was run alone
- * @param host name of the one host it may be started on, empty for any
- * @param asked digest of what its file said of it, before names were looked up; null of an older version. While that
- *     is the same the VM stays as it is, whatever an image's name has come to mean
- * @param command digest of what its file said of its command alone, likewise
- * @param labels what its owner notes of it, or null
- * @param passing true if it is removed once it has ended, or null
- * @param at the snapshot that it came from or that was made of it last, or null
- * @param first the spec that a reset returns to, if the VM was restored from a snapshot; else null. Deploys keep it current
- * @param snapshots those that are made of it unasked, or null
- * @param rules how the cluster looks after it, or null if it leaves it alone
- * @param revision the revision of its deployment that it runs; null if it has no deployment or an older version wrote the entry
+ * @param spec the resolved configuration
+ * @param deployment the owning deployment; empty for a standalone VM
+ * @param host the name of the host that the VM is pinned to; empty for any host
+ * @param asked digest of the VM's spec before name resolution; null if an older version wrote the entry. While the
+ *     digest is unchanged, a deploy leaves the VM alone, even if its image has been replaced
+ * @param command the same kind of digest for the workload settings only
+ * @param labels user labels, or null
+ * @param passing true if the VM is removed when it exits ({@code --rm}), or null
+ * @param at the snapshot that the VM last started from or was last saved to, or null
+ * @param first the spec that a reset returns to, if the VM was restored from a snapshot; else null. Deploys keep it
+ *     current
+ * @param snapshots the snapshot schedule, or null
+ * @param rules the restart policy and placement constraints, or null
+ * @param revision the revision of its deployment that it runs; null if it has no deployment or an older version
+ *     wrote the entry
  */
 public record VmEntry(
         ResolvedSpec spec,
@@ -58,7 +60,7 @@ public record VmEntry(
         this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null);
     }
 
-    /** One that the cluster leaves alone. */
+    /** Creates an entry without a restart policy or placement constraints. */
     public VmEntry(
             ResolvedSpec spec,
             String deployment,
@@ -73,12 +75,12 @@ public record VmEntry(
         this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, null);
     }
 
-    /** One of which nobody notes anything. */
+    /** Creates an entry without labels or other optional fields. */
     public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command) {
         this(spec, deployment, host, asked, command, null, null, null, null, null);
     }
 
-    /** What a file says of a VM. */
+    /** Creates an entry from the user's spec and its resolved form. */
     public static VmEntry of(VmSpec said, ResolvedSpec spec, String deployment, String host) {
         Map<String, String> labels = said.labels().isEmpty() ? null : said.labels();
         return new VmEntry(
@@ -104,23 +106,23 @@ public record VmEntry(
                 other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision);
     }
 
-    /** The same with these labels. */
+    /** Returns a copy with other labels. */
     public VmEntry labelled(Map<String, String> others) {
         return new VmEntry(
                 spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules, revision);
     }
 
-    /** The same with that policy, or null for none. */
+    /** Returns a copy with another snapshot schedule, or with none if {@code other} is null. */
     public VmEntry scheduled(SnapshotPolicy other) {
         return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other, rules, revision);
     }
 
-    /** The same, removed once it has ended. */
+    /** Returns a copy that is removed when the VM exits. */
     public VmEntry thatPasses() {
         return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules, revision);
     }
 
-    /** The same at that snapshot. */
+    /** Returns a copy whose latest snapshot is {@code snapshot}. */
     public VmEntry at(String snapshot) {
         return new VmEntry(
                 spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots, rules, revision);
@@ -239,7 +241,7 @@ public record VmEntry(
         return vm.disks().stream().map(ResolvedSpec.Disk::manifest).toList();
     }
 
-    /** The same as it was made. */
+    /** Returns the entry as it was before any restore. */
     public VmEntry asMade() {
         return first == null
                 ? this
@@ -256,23 +258,23 @@ public record VmEntry(
         return spec.spread() == null ? "" : spec.spread();
     }
 
-    /** The same under these rules, or none. */
+    /** Returns a copy with other rules, or with none if {@code others} is null. */
     public VmEntry under(Rules others) {
         return new VmEntry(
                 spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others, revision);
     }
 
-    /** Its rules, whether it has any or not. */
+    /** Returns the rules, or the defaults if none are set. */
     public Rules ruled() {
         return rules == null ? Rules.NONE : rules;
     }
 
-    /** Whether another host starts it when its own dies. */
+    /** Whether the VM restarts on another host when its host fails. */
     public boolean failsOver() {
         return boundBy().isEmpty();
     }
 
-    /** Why none does. */
+    /** Returns why the VM cannot fail over, or empty if it can. */
     public Optional<String> boundBy() {
         Rules asked = ruled();
         if (asked.restart() == Rules.Restart.NEVER) {
@@ -282,7 +284,7 @@ public record VmEntry(
             return Optional.of("it has 'restartFrom: host'");
         }
         if (!spec.extras().folders().isEmpty()) {
-            return Optional.of("it has a folder of its host");
+            return Optional.of("it mounts a host directory");
         }
         if (host != null && !host.isEmpty()) {
             return Optional.of("it was started with --host");
@@ -291,6 +293,6 @@ public record VmEntry(
                 .filter(volume ->
                         volume.replicated() == null && (volume.readOnly() || asked.from() != Rules.Origin.SNAPSHOT))
                 .findFirst()
-                .map(volume -> "its volume " + volume.name() + " is on its host alone");
+                .map(volume -> "its volume " + volume.name() + " is not replicated");
     }
 }

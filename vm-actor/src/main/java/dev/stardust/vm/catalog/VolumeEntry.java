@@ -10,13 +10,13 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The value of the registry key {@code volumes/NAME}: a named volume. Its host makes the disk when a VM uses it first.
- * Written again with the same value by each deployment that uses it, so that one that removes it meanwhile does not apply.
+ * A named volume, under the cluster state key {@code volumes/NAME}. The host creates the disk on first use. Each deploy
+ * that uses the volume rewrites the entry unchanged, so that a concurrent removal fails.
  *
- * @param host id of the host that has it
+ * @param host id of the host that stores it
  * @param sizeMib its size in MiB
- * @param origin the manifest of what it began with, or null for nothing
- * @param unfilled true until its host has that; else null
+ * @param origin the manifest of its initial content, or null if it started empty
+ * @param unfilled true until the host has the initial content; else null
  * @param replicated true if it was created as replicated, which applies to every VM that writes to it; else null
  */
 public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated) {
@@ -25,32 +25,34 @@ public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfil
         this(host, sizeMib, origin, unfilled, null);
     }
 
-    /** One that VMs may have. */
+    /** Creates a volume that is ready for use. */
     public VolumeEntry(String host, int sizeMib, String origin) {
         this(host, sizeMib, origin, null);
     }
 
-    /** One that begins empty. */
+    /** Creates an empty volume. */
     public VolumeEntry(String host, int sizeMib) {
         this(host, sizeMib, null);
     }
 
-    /** The same of another size. */
+    /** Returns a copy with another size. */
     public VolumeEntry sized(int mib) {
         return new VolumeEntry(host, mib, origin, unfilled, replicated);
     }
 
-    /** The same, whose host has its content or not. */
+    /** Returns a copy that records whether the host has the initial content. */
     public VolumeEntry filled(boolean filled) {
         return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated);
     }
 
-    /** The same volume on another host. */
+    /** Returns a copy on another host. */
     public VolumeEntry movedTo(String other) {
         return new VolumeEntry(other, sizeMib, origin, null, replicated);
     }
 
-    /** A transaction that gives a VM another host, with its volumes; any other as it is. */
+    /**
+     * Extends a transaction that places a VM so that its volumes move too. Other transactions are returned unchanged.
+     */
     public static Txn along(Txn txn, String vm, RegistryState state) {
         String host = txn.then().stream()
                 .flatMap(op -> op instanceof Op.Put put && put.key().equals(Kind.PLACEMENTS.key(vm))

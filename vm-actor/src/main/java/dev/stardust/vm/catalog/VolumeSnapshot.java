@@ -7,11 +7,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What was in a volume at one moment; the value of the registry key {@code volume-snapshots/VOLUME@NAME}.
+ * A snapshot of a volume, under the cluster state key {@code volume-snapshots/VOLUME@NAME}.
  *
  * @param content id of its manifest, hex
- * @param made when, as of ISO 8601
- * @param orphaned true once its volume has been removed, so that a later volume of that name is not taken for it; else null
+ * @param made the creation time, ISO 8601
+ * @param orphaned true once its volume has been removed, so that a later volume of that name is not taken for it;
+ *     else null
  */
 public record VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned) {
     /** A snapshot of a volume that exists. */
@@ -31,7 +32,7 @@ public record VolumeSnapshot(String content, int sizeMib, String made, Boolean o
         return ops;
     }
 
-    /** One of this moment. */
+    /** Creates a snapshot entry with the current time. */
     public static VolumeSnapshot now(String content, int sizeMib) {
         return new VolumeSnapshot(
                 content, sizeMib, Instant.now().truncatedTo(ChronoUnit.MILLIS).toString());

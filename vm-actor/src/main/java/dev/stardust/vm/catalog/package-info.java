@@ -1,2 +1,4 @@
-/** What the registry says: its keys, their values, and the live picture that each node has of them. */
+/**
+ * The schema of the cluster state (its keys and value types), and each node's parsed, continuously updated view of it.
+ */
 package dev.stardust.vm.catalog;

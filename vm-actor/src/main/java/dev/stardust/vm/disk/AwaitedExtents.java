@@ -7,9 +7,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
-/** In a worker: tells the node what a reader of a disk waits for that is not on this host yet, or is damaged there. */
+/**
+ * Reports to the node which disk extents a worker's reads are blocked on, because they are missing or damaged on this
+ * host.
+ */
 final class AwaitedExtents implements Consumer<int[]> {
-    /** A node that was away has not heard it. */
+    /** Reports are repeated, because a disconnected node misses them. */
     private static final long TELL_AGAIN_NS = TimeUnit.SECONDS.toNanos(1);
 
     private final String event;

@@ -23,29 +23,34 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * In a worker: a machine's RAM is written into a folder, since it is the worker's alone, and its disks are frozen. All of RAM is written
- * ahead, while the guest runs; what has changed by then when it stands still. The node makes chunks of both while the guest runs on.
+ * The worker operations that capture a VM for a base or snapshot: their names and reply types. The worker writes guest
+ * RAM to a directory, because the node cannot read it directly, and freezes the disks. It pre-copies RAM while the
+ * guest runs, and copies only the changed pages during the pause. The node then converts both to chunks while the guest
+ * runs again.
  */
 public final class BaseExport {
-    /** Writes RAM ahead into the {@code folder} that it is asked for next. */
+    /** Pre-copies RAM into the directory given as {@code folder}. The next export must name the same directory. */
     public static final String AHEAD = "base.ahead";
 
-    /** Writes RAM into the {@code folder} that it is asked for and freezes disks. */
+    /** Writes the RAM of a paused guest into the directory given as {@code folder}, and freezes the disks. */
     public static final String OP = "base.export";
 
-    /** As {@link #OP}, of a guest that runs: it stands still for that and for its state, and goes on whatever becomes of the node. */
+    /**
+     * Pauses a running guest, saves its state, performs {@link #OP} and resumes the guest, even if the node dies
+     * meanwhile.
+     */
     public static final String MOMENT = "base.moment";
 
-    /** Lets go of what these took, once the guest runs again. */
+    /** Releases the resources of an export. Call it after the guest has resumed. */
     public static final String DONE = "base.done";
 
-    /** Writes those pages of a guest into the {@code folder} which are not its base's; the rest are holes. */
+    /** Writes only the pages that differ from the guest's base into {@code folder}. The other pages are holes. */
     public static final String OWN = "base.own";
 
-    /** Says to {@link #OP} that RAM is not wanted; a worker of an older version writes it all the same. */
+    /** The argument that makes {@link #OP} skip RAM. Older workers ignore it. */
     public static final String DISKS_ALONE = "disksAlone";
 
-    /** File name of the RAM, sparse, as long as the RAM. */
+    /** The name of the RAM file, a sparse file of the RAM's size. */
     public static final String MEMORY = "memory";
 
     private static final Reply NO_LAYERS = new Reply(new int[0]);
@@ -59,14 +64,14 @@ public final class BaseExport {
     }
 
     /**
-     * What was done.
+     * The result of an export.
      *
-     * @param layers of each disk the layer that has nothing yet, 0 for those that take no writes; null of a worker of an older version,
-     *     which wrote its disks into the folder
+     * @param layers each disk's new, empty top layer, or 0 for a read-only disk; null from an older worker, which
+     *     writes its disks into the directory instead
      */
     public record Reply(int[] layers) {}
 
-    /** What {@link #MOMENT} answers; {@code layers} as of {@link Reply}. */
+    /** The result of {@link #MOMENT}. {@code layers} is as in {@link Reply}. */
     public record Taken(int[] layers, byte[] state, long pausedUs) {}
 
     /** The operations for a worker. */
@@ -90,7 +95,7 @@ public final class BaseExport {
         Record of(BaseExport export, JsonNode args) throws IOException;
     }
 
-    /** The machine's memory stays for as long as it is read, which ends soon when the machine is to end. */
+    /** Destroying the machine aborts the export and waits for it, so that memory stays mapped while it is read. */
     private static WorkerOp op(Map<HostedMachine, BaseExport> all, Work work) {
         return (args, vm, events) -> {
             BaseExport export = all.computeIfAbsent(vm, first -> {
@@ -108,12 +113,12 @@ public final class BaseExport {
     private synchronized JsonNode work(Work work, JsonNode args) {
         try {
             if (ends) {
-                throw new IOException("it ended meanwhile");
+                throw new IOException("the VM stopped during the export");
             }
             return WorkerCodec.toTree(work.of(this, args));
         } catch (IOException | RuntimeException e) {
             done();
-            throw WorkerException.of("cannot write VM " + vm.name() + " out", e);
+            throw WorkerException.of("cannot save VM " + vm.name(), e);
         }
     }
 
@@ -127,7 +132,7 @@ public final class BaseExport {
     }
 
     private Reply ahead(JsonNode args) throws IOException {
-        done(); // With what a node left that died.
+        done(); // Discards an export left by a node that died.
         rounds = begin(args);
         rounds.ahead();
         return NO_LAYERS;
@@ -151,7 +156,7 @@ public final class BaseExport {
         Reply frozen;
         try {
             machine.pause().toCompletableFuture().join();
-            // Elsewhere only disks are asked for, and a state would have all of RAM in it.
+            // Other systems support only disk snapshots, and the state would include all of RAM.
             state = HostSystem.IS_LINUX ? stateAndMemory(args, machine).bytes() : new byte[0];
             frozen = freeze(folder(args));
         } finally {
@@ -162,7 +167,7 @@ public final class BaseExport {
 
     private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
         if (machine instanceof QemuMachine) {
-            // Side by side: QEMU's own migration sends RAM first, so to save its devices writes none.
+            // These can run in parallel: QEMU's migration sends RAM first, so saving devices does not write to RAM.
             MemoryRounds last = lastRound(args);
             CompletableFuture<MachineState> state = machine.saveState().toCompletableFuture();
             finish(last);
@@ -178,7 +183,7 @@ public final class BaseExport {
         return freeze(folder(args));
     }
 
-    /** Null if no memory is wanted. */
+    /** Returns null for a disk-only export. */
     private MemoryRounds lastRound(JsonNode args) throws IOException {
         if (args.path(DISKS_ALONE).asBoolean()) {
             return null;

@@ -19,26 +19,29 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens the disks of a worker's machines on the node's segments, which it only reads. */
+/**
+ * Opens VM disks inside a worker. The disks read their chunks from the node's segment files, which the worker never
+ * writes.
+ */
 public final class DiskOpener implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskOpener.class);
 
     private final Path segments;
 
-    /** Null where disks are not shared. */
+    /** The directory of the shared disk cache, or null if there is none. */
     private final Path shared;
 
     private final Map<UUID, SegmentReader> readers = new HashMap<>();
 
-    /** Reads chunks from the segments in that folder; it need not be there before a disk is opened. */
+    /** Reads chunks from the segment files in that directory, which need not exist until a disk is opened. */
     public DiskOpener(Path segments) {
         this(segments, null);
     }
 
     /**
-     * As the other, but reads what the node shares where it is.
+     * Also reads from the node's shared disk cache where possible.
      *
-     * @param shared the folder of shared disks, which need not be there either
+     * @param shared the cache directory, which need not exist
      */
     public DiskOpener(Path segments, Path shared) {
         this.segments = segments;
@@ -46,21 +49,21 @@ public final class DiskOpener implements AutoCloseable {
     }
 
     /**
-     * Opens a disk.
+     * Opens a disk with a single layer.
      *
      * @param extents its extent map, written by the node
-     * @param delta the file that takes what is written, made if it is not there; of a read-only disk the one that has what
-     *     was written before, or null if nothing was
-     * @throws IOException with a text for the user; nothing stays open
+     * @param delta the file for the guest's writes, created if missing; for a read-only disk, the file with earlier
+     *     writes or null
+     * @throws IOException with a message for the user; nothing stays open
      */
     public VolumeBlockBackend open(Path extents, Path delta, boolean readOnly) throws IOException {
         return open(new DiskLayers(extents, delta, 0, 0), readOnly, (name, body) -> {});
     }
 
     /**
-     * As the other, of any number of layers.
+     * Opens a disk with any number of layers.
      *
-     * @param events hears of {@link MissedExtents}
+     * @param events receives {@link MissedExtents} events
      */
     public VolumeBlockBackend open(DiskLayers files, boolean readOnly, EventSink events) throws IOException {
         return new VolumeBlockBackend(
@@ -79,7 +82,7 @@ public final class DiskOpener implements AutoCloseable {
         return view.isPresent() ? SharedVolume.of(own, view.get(), new SharedMisses(map.manifest(), events)) : own;
     }
 
-    /** Without one a disk works as well. */
+    /** The shared cache is optional, so a failure to open it is only logged. */
     private Optional<SharedView> sharedView(ExtentMap map) {
         if (shared == null) {
             return Optional.empty();
@@ -87,12 +90,12 @@ public final class DiskOpener implements AutoCloseable {
         try {
             return SharedView.open(shared, map.manifest(), map.sizeBytes(), map.count());
         } catch (IOException e) {
-            LOG.info("a disk is not shared: {}", e.getMessage());
+            LOG.info("opening a disk without the shared cache: {}", e.getMessage());
             return Optional.empty();
         }
     }
 
-    /** The disks must be closed before. */
+    /** Closes the segment readers. Close the disks first. */
     @Override
     public synchronized void close() throws IOException {
         for (SegmentReader reader : readers.values()) {

@@ -13,18 +13,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** In a worker: what the node has done to the layers of disks that are in use. */
+/** The worker operations that manage the copy-on-write layers of disks in use: their names and argument type. */
 public final class DiskOps {
-    /** Makes the next layers of all disks, so that to freeze them takes no time. */
+    /** Creates the next layer of every disk in advance, so that freezing is fast. */
     public static final String PREPARE = "disks.prepare";
 
-    /** Makes all that was written durable, and readable for the node as far as it is frozen. */
+    /** Makes all writes durable, and makes the frozen layers readable by the node. */
     public static final String FLUSH = "disks.flush";
 
-    /** Has a layer lie on the chunks of its map; see {@link MachineDisk#rebase}. */
+    /** Rebases a layer onto the chunks in its extent map; see {@link MachineDisk#rebase}. */
     public static final String REBASE = "disk.rebase";
 
-    /** Takes a top layer away again; see {@link MachineDisk#thaw}. */
+    /** Undoes a freeze by removing the top layer; see {@link MachineDisk#thaw}. */
     public static final String THAW = "disk.thaw";
 
     private DiskOps() {}
@@ -69,11 +69,11 @@ public final class DiskOps {
         try {
             work.on(disk, layer);
         } catch (IOException e) {
-            throw WorkerException.of("the disks of VM " + vm.name(), e);
+            throw WorkerException.of("cannot update the disks of VM " + vm.name(), e);
         }
     }
 
-    /** The disks of a machine, null for those that take no writes. */
+    /** Returns a machine's disks in order, with null for each read-only disk. */
     static List<MachineDisk> writable(HostedMachine vm) {
         List<MachineDisk> disks = new ArrayList<>();
         for (int i = 0; i < vm.disks().size(); i++) {

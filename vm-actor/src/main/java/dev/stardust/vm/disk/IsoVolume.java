@@ -11,18 +11,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.agrona.BufferUtil;
 
-/** An ISO image in a volume. */
+/** Extracts the kernel and initrd from an ISO image that is stored in a {@link Volume}. */
 public final class IsoVolume {
     private static final int COPY_BYTES = 256 << 10;
 
     private IsoVolume() {}
 
     /**
-     * Copies what the ISO's own boot loader would start into a folder, as {@code kernel} and {@code initrd}.
+     * Copies the files that the ISO's boot loader would boot into a directory, as {@code kernel} and {@code initrd}.
      *
-     * @param name what messages call the ISO
-     * @param entry which entry of the loader's menu: number, title or id; null for the one that it starts unasked
-     * @throws dev.stardust.hypervisor.boot.BootException if there is nothing to start; it says what was found
+     * @param name the ISO's name in error messages
+     * @param entry number, title or id of a boot menu entry; null for the default entry
+     * @throws dev.stardust.hypervisor.boot.BootException if nothing is bootable; the message lists what was found
      */
     public static IsoBootConfig.Extracted extract(String name, Volume volume, String entry, Path folder)
             throws IOException {
@@ -35,13 +35,13 @@ public final class IsoVolume {
         }
     }
 
-    /** Reads by way of native memory, which is where volumes put what they have. */
+    /** Reads through a direct buffer, because volumes read only into native memory. */
     private static ImageReader reader(Volume volume) {
         ByteBuffer between = ByteBuffer.allocateDirect(COPY_BYTES);
         long address = BufferUtil.address(between);
         return (offset, into) -> {
             if (offset < 0 || offset > volume.sizeBytes() - into.remaining()) {
-                throw new EOFException("it ends at byte " + volume.sizeBytes());
+                throw new EOFException("read beyond the end of the ISO image at byte " + volume.sizeBytes());
             }
             long at = offset;
             while (into.hasRemaining()) {

@@ -12,9 +12,11 @@ import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.LongStream;
 
-/** Makes a new file the same as a guest's RAM, round by round: what the file has already is not written, and zero pages stay holes. */
+/**
+ * Copies guest RAM into a new sparse file over several rounds. Unchanged pages are skipped, and zero pages stay holes.
+ */
 final class MemoryCopy implements AutoCloseable {
-    /** So many pages are one processor's at a time. */
+    /** The number of pages in one parallel task. */
     private static final int PIECE = 256;
 
     private static final NativeBuffer ZERO_PAGE = new NativeBuffer(DirtyBitmap.PAGE_SIZE);
@@ -39,7 +41,7 @@ final class MemoryCopy implements AutoCloseable {
         }
     }
 
-    /** Copies these pages by all processors: the guest may stand still meanwhile. Nothing is left running when it fails. */
+    /** Copies these pages on all processors, because the guest may be paused. No task keeps running after a failure. */
     void copy(DirtyBitmap pages) throws IOException {
         LongStream.range(0, (pages.pages() + PIECE - 1) / PIECE)
                 .parallel()
@@ -62,29 +64,29 @@ final class MemoryCopy implements AutoCloseable {
         }
     }
 
-    /** To look at a hole of the file would take a page of memory. */
+    /** Compares unwritten pages with a zero page, because reading a hole in the file would allocate memory. */
     private boolean differs(long page) {
         long at = page << DirtyBitmap.PAGE_SHIFT;
         long has = written.get(page) ? there.address() + at : ZERO_PAGE.address();
         return Libc.C.memcmp(memory.address() + at, has, DirtyBitmap.PAGE_SIZE) != 0;
     }
 
-    /** Not through the mapping, where a full disk would be a signal. */
+    /** Uses pwrite, because a write through the mapping would raise SIGBUS on a full disk. */
     private void write(long first, long count) {
         long at = first << DirtyBitmap.PAGE_SHIFT;
         long bytes = count << DirtyBitmap.PAGE_SHIFT;
         written.setRange(first, count);
         if (Libc.C.pwrite(fd, memory.address() + at, bytes, at) != bytes) {
-            fail("its memory could not be written in full: is the disk full?");
+            fail("cannot write all of the guest's memory to a file: check the host's free disk space");
         }
     }
 
-    /** Adds the pages that the file has. */
+    /** Adds the pages that have been written to the file. */
     void addWritten(DirtyBitmap pages) {
         written.orInto(pages);
     }
 
-    /** Ends a round that is under way soon, and lets all later ones fail; for any thread. */
+    /** Aborts the current round and fails all later rounds. Thread-safe. */
     void fail(String why) {
         failure.compareAndSet(null, new IOException(why));
     }

@@ -6,11 +6,11 @@ import dev.stardust.vm.qemu.QemuMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** A guest's RAM on its way into a file, by the log of written pages that migrations go by. */
+/** Pre-copies guest RAM to a file in rounds, using the same dirty page log as live migration. */
 final class MemoryRounds implements AutoCloseable {
     private static final int MOST_ROUNDS = 4;
 
-    /** Written in about a millisecond. */
+    /** This many pages take about a millisecond to write. */
     private static final int FEW_PAGES = 256;
 
     private final LocalMachine machine;
@@ -20,7 +20,7 @@ final class MemoryRounds implements AutoCloseable {
     private boolean logs;
     private boolean finished;
 
-    /** @param ofBase whether pages that it has not touched may hold something */
+    /** @param ofBase whether the VM started from a base, so that untouched pages may hold data */
     MemoryRounds(LocalMachine machine, boolean ofBase, Path target) throws IOException {
         this.machine = machine;
         this.ofBase = ofBase;
@@ -28,14 +28,14 @@ final class MemoryRounds implements AutoCloseable {
         file = new MemoryCopy(target, machine.memory());
     }
 
-    /** While the guest runs: all of it, and then what it wrote meanwhile for as long as that becomes much less. */
+    /** Copies all RAM while the guest runs, then repeats for the dirty pages as long as each round halves them. */
     void ahead() throws IOException {
         machine.startDirtyLog();
         logs = true;
         machine.collectDirty(pages);
         chooseAll();
         copy();
-        // Once more maps the file, which would else be done while the guest stands still.
+        // A second pass faults in the file mapping, which would otherwise happen during the pause.
         machine.collectDirty(pages);
         machine.memory().addTouched(pages);
         long copied = copy();
@@ -47,13 +47,13 @@ final class MemoryRounds implements AutoCloseable {
         }
     }
 
-    /** While it stands still: finds the rest, for a {@link #copy} that asks nothing of the machine. */
+    /** Selects the remaining pages while the guest is paused. The following {@link #copy} does not call the machine. */
     void chooseLast() {
         finished = true;
         if (logs) {
             machine.collectDirty(pages);
             if (!ofBase && machine instanceof QemuMachine qemu && qemu.logsByHash()) {
-                file.addWritten(pages); // Its log may never have seen a page that the guest has given back since.
+                file.addWritten(pages); // The hash log may miss a page that the guest has since released.
             }
         } else {
             chooseAll();
@@ -68,7 +68,7 @@ final class MemoryRounds implements AutoCloseable {
         if (ofBase) {
             pages.setAll();
         } else {
-            machine.memory().addTouched(pages); // To read the others would take memory for them.
+            machine.memory().addTouched(pages); // Reading untouched pages would allocate them.
         }
     }
 
@@ -79,9 +79,9 @@ final class MemoryRounds implements AutoCloseable {
         return count;
     }
 
-    /** Ends a round that is under way soon; for any thread. */
+    /** Aborts the current round. Thread-safe. */
     void abandon() {
-        file.fail("it ended meanwhile");
+        file.fail("the VM stopped during the export");
     }
 
     @Override

@@ -5,32 +5,32 @@ import dev.stardust.chunk.chunk.ChunkId;
 import java.util.function.BiConsumer;
 
 /**
- * The body of events by which a worker tells its node what readers of a disk looked for in vain.
+ * The body of the events by which a worker reports disk extents that it could not read locally.
  *
  * @param root id of the disk's manifest, in hex
- * @param extents their numbers in it, at most {@link #MOST}
+ * @param extents the extent numbers, at most {@link #MOST}
  */
 public record MissedExtents(String root, int[] extents) {
-    /** The event that tells what is not in the memory that readers share, and was read from the segments. */
+    /** The event for extents that were not in the shared cache and were read from the segment files. */
     public static final String SHARED = "sharedMisses";
 
-    /** The event that tells what is not on this host, and is waited for. */
+    /** The event for extents that a read waits for because they are not on this host. */
     public static final String AWAITED = "awaitedExtents";
 
-    /** The event that tells what is damaged on this host, and is waited for. */
+    /** The event for extents that a read waits for because they are damaged on this host. */
     public static final String DAMAGED = "damagedExtents";
 
     static final int MOST = 2_048;
 
     /**
-     * In the node: passes on what a worker told.
+     * Decodes a worker's event in the node and passes it to {@code to}.
      *
-     * @throws IllegalArgumentException if no worker of ours tells such a thing
+     * @throws IllegalArgumentException if the event is malformed
      */
     public static void pass(JsonNode body, BiConsumer<ChunkId, int[]> to) {
         JsonNode extents = body.path("extents");
         if (extents.size() > MOST) {
-            throw new IllegalArgumentException(extents.size() + " extents missed at once");
+            throw new IllegalArgumentException("a worker reported too many missing extents in one event: " + extents.size());
         }
         int[] numbers = new int[extents.size()];
         for (int i = 0; i < numbers.length; i++) {

@@ -15,23 +15,24 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * In a worker: what a guest writes to a replicated volume, on its way to the node. It is noted in a file, which is given to the node by
- * renaming it; the node deletes that once other hosts have it. A flush waits for that. Thread safe.
+ * Passes a guest's writes to a replicated volume from the worker to the node. The worker logs the writes in a file and
+ * hands it over by renaming it. The node deletes the file once other hosts have the data, and a guest flush waits for
+ * that. Thread-safe.
  */
 public final class Outbox implements AutoCloseable {
-    /** The file that is the node's, in the volume's folder. */
+    /** The name of the handed-over file in the volume's directory. */
     public static final String FILE = "outbox";
 
-    /** The event that tells that there is one. */
+    /** The event that announces a handed-over file. */
     public static final String EVENT = "outbox";
 
-    /** So much is given to the node without a flush; no write is noted in longer pieces. */
+    /** The size at which the file is handed over without a flush. Larger writes are split into records of this size. */
     private static final int FULL_BYTES = 8 << 20;
 
-    private static final String WAITS = "waiting until other hosts have what it wrote to a volume";
+    private static final String WAITS = "waiting for its volume writes to be replicated to other hosts";
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
 
-    /** A machine cannot be paused while a request is under way, so that is given back after so long, and made again. */
+    /** A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. */
     private static final long PATIENCE_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private static final long LOOK_NS = TimeUnit.MICROSECONDS.toNanos(300);
@@ -44,7 +45,7 @@ public final class Outbox implements AutoCloseable {
     private NativeFile file;
     private long bytes;
 
-    /** Until when writes give way to a flush that was given back. */
+    /** Until this time, writes wait so that a flush that timed out can be retried first. */
     private long flushFirstNs = System.nanoTime();
 
     Outbox(Volume volume, Path folder, EventSink events) {
@@ -54,7 +55,9 @@ public final class Outbox implements AutoCloseable {
         filling = folder.resolve(FILE + ".new");
     }
 
-    /** It is noted once it is done: one that has to wait is made again, and would be noted each time. */
+    /**
+     * Logs a write only after it succeeds. A write that must wait is retried and would otherwise be logged repeatedly.
+     */
     synchronized void write(long offset, long address, int length) throws IOException {
         for (int done = 0; done < length; done += FULL_BYTES) {
             int n = Math.min(FULL_BYTES, length - done);
@@ -108,7 +111,7 @@ public final class Outbox implements AutoCloseable {
 
     private void give(long endNs) throws IOException {
         awaitTaken(endNs);
-        file.truncate(bytes); // What a write has left that found no space.
+        file.truncate(bytes); // Drops a partial record left by a write that ran out of space.
         Files.move(filling, given, StandardCopyOption.ATOMIC_MOVE);
         close();
         events.emit(EVENT, Map.of());
@@ -124,10 +127,10 @@ public final class Outbox implements AutoCloseable {
     }
 
     private static BackendWaitException waits() {
-        return new BackendWaitException(WAITS, USUAL_NS, new IOException("the node has not taken what was written"));
+        return new BackendWaitException(WAITS, USUAL_NS, new IOException("the node has not replicated the previous writes yet"));
     }
 
-    /** What was not flushed stays on this host. */
+    /** Closes the file. Unflushed writes are not replicated. */
     @Override
     public synchronized void close() throws IOException {
         NativeFile open = file;

@@ -8,9 +8,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 
-/**
- * In a worker: tells the node which extents of a shared disk a reader looked for in vain, some at a time.
- */
+/** Reports misses in the shared disk cache from a worker to the node, in batches. */
 final class SharedMisses implements IntConsumer {
     private static final long DELAY_MS = 50;
     private static final Executor LATER = CompletableFuture.delayedExecutor(DELAY_MS, TimeUnit.MILLISECONDS);

@@ -11,22 +11,22 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
-/** A volume behind a virtio-blk device. */
+/** Adapts a {@link Volume} to the backend interface of a virtio-blk device. */
 public final class VolumeBlockBackend implements BlockBackend {
-    private static final String AWAITS = "waiting for parts of its disk that are on other hosts";
-    private static final String UNSETTLED = "waiting for the registry to commit its migration";
+    private static final String AWAITS = "waiting for disk data from other hosts";
+    private static final String UNSETTLED = "waiting for its migration to be committed to the cluster state";
 
-    /** How long what another host has may take to come. */
+    /** The time that a fetch from another host may take before the wait is reported. */
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(2);
 
     private final Volume volume;
 
-    /** Null of a disk that is on this host alone. */
+    /** Null for an unreplicated disk. */
     private final Outbox outbox;
 
     private volatile boolean holdsFlushes;
 
-    /** Takes the volume over: it is closed with the backend. */
+    /** Takes ownership of the volume and closes it with the backend. */
     public VolumeBlockBackend(Volume volume) {
         this(volume, null);
     }
@@ -36,7 +36,7 @@ public final class VolumeBlockBackend implements BlockBackend {
         this.outbox = outbox;
     }
 
-    /** The same, in its place, whose writes also go to the {@link Outbox} in that folder. */
+    /** Returns a replacement for this backend that also logs writes to an {@link Outbox} in that directory. */
     public VolumeBlockBackend replicated(Path folder, EventSink events) {
         return new VolumeBlockBackend(volume, new Outbox(volume, folder, events));
     }
@@ -46,7 +46,7 @@ public final class VolumeBlockBackend implements BlockBackend {
         return outbox != null;
     }
 
-    /** Whether flushes wait, since the disk is not yet this host's for good. */
+    /** Blocks or unblocks flushes. They are blocked while an incoming migration is not yet committed. */
     public void holdFlushes(boolean on) {
         holdsFlushes = on;
     }

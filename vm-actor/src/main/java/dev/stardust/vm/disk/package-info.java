@@ -1,2 +1,2 @@
-/** Volumes as the block backends of machines. */
+/** Block device backends for VM disks inside a worker, and the names of the worker operations on those disks. */
 package dev.stardust.vm.disk;

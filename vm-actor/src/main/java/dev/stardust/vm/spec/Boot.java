@@ -10,14 +10,14 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * What a VM starts. The files are on the hosts, or are {@link StoredBootFile}s.
+ * The boot configuration of a VM. Each file is a path on the hosts or a {@link StoredBootFile}.
  *
- * @param kernel absolute path of a kernel, or null for what is in the CD drive, or without one the built-in test guest
+ * @param kernel absolute path of a kernel; null to boot from the CD, or the built-in test guest if there is no CD
  * @param initrd absolute path of an initial RAM disk, or null
- * @param args the kernel's command line
- * @param protocol how the kernel is started
- * @param isoEntry which entry of the CD's boot menu: number, title or id; null for the one that is started unasked
- * @param modules what a Multiboot kernel finds in memory; not written if there are none, for older workers
+ * @param args the kernel command line
+ * @param protocol the boot protocol
+ * @param isoEntry number, title or id of an entry in the CD's boot menu; null for the default entry
+ * @param modules Multiboot modules; omitted from JSON when empty, because older workers reject the field
  */
 public record Boot(
         String kernel,
@@ -26,16 +26,16 @@ public record Boot(
         BootSpec.Protocol protocol,
         String isoEntry,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Loaded> modules) {
-    /** A file by its absolute path, and the words that the kernel gets with it. */
+    /** A Multiboot module: its absolute path and its command line. */
     public record Loaded(String path, String args) {}
 
-    /** No VM has more modules. */
+    /** The maximum number of modules per VM. */
     public static final int MOST_MODULES = 16;
 
-    /** The built-in test guest without words. */
+    /** The built-in test guest with an empty command line. */
     public static final Boot TEST_GUEST = of(null, "");
 
-    /** A kernel started in the way that its file asks for. */
+    /** Boots a kernel with the protocol that is detected from its file. */
     public static Boot of(String kernel, String args) {
         return new Boot(kernel, null, args, BootSpec.Protocol.AUTO, null);
     }
@@ -46,36 +46,36 @@ public record Boot(
         modules = modules == null ? List.of() : List.copyOf(modules);
     }
 
-    /** One without modules. */
+    /** Creates a configuration without modules. */
     public Boot(String kernel, String initrd, String args, BootSpec.Protocol protocol, String isoEntry) {
         this(kernel, initrd, args, protocol, isoEntry, null);
     }
 
-    /** The same with other modules. */
+    /** Returns a copy with other modules. */
     public Boot withModules(List<Loaded> others) {
         return new Boot(kernel, initrd, args, protocol, isoEntry, others);
     }
 
-    /** The same from other files. */
+    /** Returns a copy with another kernel and initrd. */
     public Boot withFiles(String kernelFile, String initrdFile) {
         return new Boot(kernelFile, initrdFile, args, protocol, isoEntry, modules);
     }
 
-    /** Kernel, initrd and modules, as far as it names them. */
+    /** Returns the kernel, initrd and module files that are set. */
     public List<String> files() {
         return Stream.concat(Stream.of(kernel, initrd), modules.stream().map(Loaded::path))
                 .filter(Objects::nonNull)
                 .toList();
     }
 
-    /** Those of its files that are on no host. */
+    /** Returns the files that are in the chunk store instead of on the hosts. */
     public List<StoredBootFile> storedFiles() {
         return files().stream()
                 .flatMap(file -> StoredBootFile.named(file).stream())
                 .toList();
     }
 
-    /** The same with another name for each of its files. */
+    /** Returns a copy in which {@code name} has been applied to every file name. */
     public Boot renamed(UnaryOperator<String> name) {
         return withFiles(kernel == null ? null : name.apply(kernel), initrd == null ? null : name.apply(initrd))
                 .withModules(modules.stream()
@@ -83,12 +83,12 @@ public record Boot(
                         .toList());
     }
 
-    /** The same with words before its own on the command line. */
+    /** Returns a copy with {@code before} prepended to the command line. */
     public Boot withArgs(String before) {
         return new Boot(kernel, initrd, (before + " " + args).strip(), protocol, isoEntry, modules);
     }
 
-    /** The same for the hypervisor. */
+    /** Converts this configuration to the hypervisor's type. */
     public BootSpec toBootSpec() {
         return new BootSpec(
                 Path.of(kernel),

@@ -4,13 +4,13 @@ import com.fasterxml.jackson.annotation.JsonCreator;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 
 /**
- * A VM's vCPUs.
+ * The vCPUs of a VM.
  *
- * @param count how many
- * @param template what they are shown as
+ * @param count the number of vCPUs
+ * @param template the CPU model that the guest sees
  */
 public record Cpus(int count, CpuTemplate template) {
-    /** One of what the host has. */
+    /** One vCPU of the host's CPU model. */
     public static final Cpus ONE = of(1);
 
     @JsonCreator
@@ -18,7 +18,7 @@ public record Cpus(int count, CpuTemplate template) {
         template = template == null ? CpuTemplate.HOST : template;
     }
 
-    /** So many of what the host has; what the registry holds of earlier versions is a number alone. */
+    /** Returns vCPUs of the host's CPU model. Also reads the plain number that older versions stored. */
     @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
     public static Cpus of(int count) {
         return new Cpus(count, CpuTemplate.HOST);

@@ -7,35 +7,35 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A deployment: a name and its VMs, one {@link VmSpec} for each replica.
+ * A parsed deployment file: a name and one {@link VmSpec} for each replica.
  *
- * @param vms in the order of the file, at least one, with different names
- * @param update how they are changed; null for all at once
+ * @param vms in file order; at least one, with unique names
+ * @param update the rolling update settings; null to change all VMs at once
  */
 public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
-    /** The most VMs of one deployment. */
+    /** The maximum number of VMs in one deployment. */
     public static final int MAX_VMS = 10_000;
 
     public DeploymentSpec {
         vms = List.copyOf(vms);
     }
 
-    /** One whose VMs are changed all at once. */
+    /** Creates a deployment without rolling updates. */
     public DeploymentSpec(String name, List<VmSpec> vms) {
         this(name, vms, null);
     }
 
     /**
-     * Reads YAML, or JSON if {@code fileName} ends in {@code .json}.
+     * Parses YAML, or JSON if {@code fileName} ends in {@code .json}.
      *
-     * @param fileName only used in errors
-     * @throws SpecException with everything that is wrong; nothing else is thrown
+     * @param fileName selects the format and appears in errors; the file is not opened
+     * @throws SpecException listing every error; no other exception is thrown
      */
     public static DeploymentSpec parse(String fileName, String text) {
         return parse(fileName, text, Map.of());
     }
 
-    /** As the other, with other numbers for the entries of these names, which must be counted. */
+    /** Parses a file and overrides the {@code count} of the entries named in {@code counts}, which must have one. */
     public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
         Map<String, Integer> unused = new TreeMap<>(counts);
         Node document = NodeParser.parse(fileName, text);
@@ -47,9 +47,9 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         Update update = Update.read(fields);
         fields.finish();
         if (groups.isEmpty() && !fields.has("vms")) {
-            fields.error("vms", "this field is needed: a list of VMs");
+            fields.error("vms", "missing required field: expected a list of VMs");
         } else if (groups.isEmpty()) {
-            fields.error("vms", "at least one VM is needed");
+            fields.error("vms", "must list at least one VM");
         }
         List<VmSpec> vms = new ArrayList<>();
         Map<String, String> pathOfName = new HashMap<>();
@@ -59,14 +59,14 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
             for (VmSpec vm : VmFields.read(group, name, spread, unused)) {
                 String before = pathOfName.putIfAbsent(vm.name(), path);
                 if (before != null) {
-                    group.error("name", "the name " + vm.name() + " is taken by " + before);
+                    group.error("name", "the name " + vm.name() + " is already used by " + before);
                     break;
                 }
                 vms.add(vm);
             }
         }
         if (vms.size() > MAX_VMS) {
-            fields.error("vms", "at most " + MAX_VMS + " VMs are allowed in one deployment");
+            fields.error("vms", "a deployment can have at most " + MAX_VMS + " VMs");
         }
         for (String entry : unused.keySet()) {
             List<String> counted = vms.stream()
@@ -75,7 +75,7 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
                     .map(vm -> vm.replaceFirst("-1$", ""))
                     .filter(other -> !other.equals(entry))
                     .toList();
-            fields.error("vms", "there is no entry " + entry + " with a count" + EditDistance.hint(entry, counted));
+            fields.error("vms", "cannot scale " + entry + ": no entry of that name has a 'count' field" + EditDistance.hint(entry, counted));
         }
         errors.throwIfAny();
         return new DeploymentSpec(name, vms, update);

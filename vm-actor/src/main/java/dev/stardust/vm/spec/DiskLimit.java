@@ -4,18 +4,18 @@ import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 
 /**
- * How much a guest may read and write of a disk.
+ * The I/O rate limit of a disk.
  *
- * @param mibPerSecond most MiB a second, 0 for no limit
- * @param iops most requests a second, 0 for no limit
+ * @param mibPerSecond maximum throughput in MiB per second, 0 for no limit
+ * @param iops maximum requests per second, 0 for no limit
  */
 public record DiskLimit(int mibPerSecond, int iops) {
-    /** As much as it likes. */
+    /** No limit. */
     public static final DiskLimit NONE = new DiskLimit(0, 0);
 
     private static final long BYTES_PER_MIB = 1 << 20;
 
-    /** The same for a device, with a second's worth at once. */
+    /** Converts this limit to a device rate limit that allows a burst of one second. */
     public RateLimit rateLimit() {
         return new RateLimit(rate(mibPerSecond * BYTES_PER_MIB), rate(iops));
     }

@@ -4,13 +4,13 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 
-/** Finds the word that was probably meant. */
+/** Suggests the closest known name for a mistyped name ("did you mean"). */
 public final class EditDistance {
     private static final int MAX_LENGTH = 40;
 
     private EditDistance() {}
 
-    /** What ends a sentence about an unknown name: the known one that was probably meant, if there is any. */
+    /** Returns a "did you mean" suffix for an error about an unknown name, or an empty string if no name is close. */
     public static String hint(String word, Collection<String> known) {
         String nearest = nearest(word, List.copyOf(known));
         return nearest == null ? "" : "; did you mean " + nearest + "?";
@@ -31,7 +31,7 @@ public final class EditDistance {
         return between(word, known) <= allowed;
     }
 
-    /** The candidate that is at most half of the word's length away, or null. */
+    /** Returns the closest candidate within an edit distance of half the word's length, or null. */
     static String nearest(String word, List<String> candidates) {
         String best = null;
         int least = Math.min(word.length(), MAX_LENGTH) / 2 + 1;

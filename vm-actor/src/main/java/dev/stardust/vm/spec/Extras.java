@@ -12,36 +12,36 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a VM has beside its disks and networks only when it is asked for.
+ * The optional devices and mounts of a VM, in addition to its disks and networks.
  *
- * @param devices settings of devices by the keys of their {@link dev.stardust.vm.device.DeviceKind}
- * @param volumes disks that outlive it
- * @param folders folders of its host
+ * @param devices device settings, keyed by {@link dev.stardust.vm.device.DeviceKind#key}
+ * @param volumes named volumes, which outlive the VM
+ * @param folders shared host directories
  */
 public record Extras(
         @JsonAnySetter Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
-    /** Nothing more. */
+    /** No optional devices or mounts. */
     public static final Extras NONE = new Extras(Map.of(), List.of());
 
     private static final String CD = "cd";
     private static final String VSOCK = "vsock";
 
-    /** Told also when they are not there, as ever: what files say of VMs is known again by its digest. */
+    /** Always serialized, even when off. Deploys compare digests of this JSON, so its form must not change. */
     private static final Set<String> ALWAYS_TOLD = Set.of("rng", VSOCK, "balloon", "terminal");
 
     public Extras {
         devices = DeviceKinds.known(devices);
-        // Of an older version.
+        // Older versions omit these fields.
         volumes = volumes == null ? List.of() : List.copyOf(volumes);
         folders = folders == null ? List.of() : List.copyOf(folders);
     }
 
-    /** One without folders of its host. */
+    /** Creates a value without host directories. */
     public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes) {
         this(devices, volumes, List.of());
     }
 
-    /** Devices and volumes side by side. */
+    /** Serializes devices and mounts as one flat JSON object. */
     @JsonValue
     Map<String, Object> json() {
         Map<String, Object> all = new LinkedHashMap<>();
@@ -57,27 +57,27 @@ public record Extras(
         return all;
     }
 
-    /** Whether it has anything that is mounted in its guest. */
+    /** Whether the VM mounts any volume or host directory. */
     public boolean mounts() {
         return !volumes.isEmpty() || !folders.isEmpty();
     }
 
-    /** Whether sockets between guest and host were asked for. */
+    /** Whether the vsock device is enabled. */
     public boolean vsock() {
         return devices.containsKey(VSOCK);
     }
 
-    /** The ISO image in its CD drive, or null for no drive. */
+    /** Returns the ISO image in the CD drive, or null if the VM has no drive. */
     public String cd() {
         return devices.containsKey(CD) ? devices.get(CD).asText() : null;
     }
 
-    /** The same with these volumes. */
+    /** Returns a copy with other volumes. */
     public Extras withVolumes(List<VolumeMount> others) {
         return new Extras(devices, others, folders);
     }
 
-    /** The same with another image, or another name for it, in the drive. */
+    /** Returns a copy with another image name or manifest id in the CD drive. */
     public Extras withCd(String other) {
         Map<String, JsonNode> all = new LinkedHashMap<>(devices);
         all.put(CD, TextNode.valueOf(other));

@@ -3,7 +3,9 @@ package dev.stardust.vm.spec;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The field {@code fastBoot} of a VM: each switch is words for its Linux, or for the agent in that. */
+/**
+ * The switches of a VM's {@code fastBoot} field. Each maps to kernel command line options for Linux or the guest agent.
+ */
 public enum FastBoot {
     CACHED_BOOT_STATE("cachedBootState", true, "stardust.cold"),
     LAZY_INIT("lazyInit", false, "stardust.lazy"),
@@ -23,24 +25,26 @@ public enum FastBoot {
         this.otherwise = otherwise;
     }
 
-    /** What a deployment file calls it. */
+    /** Returns the switch's name in a deployment file. */
     public String field() {
         return field;
     }
 
-    /** Whether it is on for a VM that starts so. */
+    /** Whether the switch is on in that boot configuration. */
     public boolean isOn(Boot boot) {
         return usual != (" " + boot.args() + " ").contains(" " + otherwise + " ");
     }
 
-    /** The words of the switches that are not as usual; what is wrong is noted in the reader. */
+    /**
+     * Returns the kernel options for the switches that differ from their defaults. Errors are recorded in the reader.
+     */
     static String read(FieldReader vm) {
         Node node = vm.map(FIELD);
         if (node == null) {
             return "";
         }
         if (vm.has("kernel") || vm.has("base") || vm.has("cd") || !(vm.has("image") || vm.has("disks"))) {
-            vm.error(FIELD, "it is for the Linux of an image: name an image, and no kernel, base or cd");
+            vm.error(FIELD, "applies only to Linux booted from an image: set 'image', and remove 'kernel', 'base' and 'cd'");
         }
         FieldReader in = new FieldReader(vm.errors(), vm.path(FIELD), node);
         String words = Stream.of(values())

@@ -16,13 +16,13 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Takes typed fields out of a map, notes what is wrong and goes on: a field with an error reads as its default. After
- * all were taken, {@link #finish} notes the ones nobody knows.
+ * Reads typed fields from one map of a deployment file and collects errors instead of throwing. An invalid field reads
+ * as its default. {@link #finish} then reports the unknown fields.
  */
 final class FieldReader {
     private static final int MAX_SHOWN = 40;
 
-    /** As YAML has it; where a text is wanted these words are texts. */
+    /** YAML's spellings of true. In a string field they are read as strings. */
     private static final Set<String> TRUE = Set.of("true", "yes", "on", "y");
 
     private final Errors errors;
@@ -57,12 +57,12 @@ final class FieldReader {
         this.path = path;
         this.at = node.at();
         if (!(node instanceof MapNode map)) {
-            errors.add(node.at(), path, "a map of fields is needed, this is " + describe(node));
+            errors.add(node.at(), path, "expected a map of fields, got " + describe(node));
             return;
         }
         for (Entry entry : map.entries()) {
             if (entries.putIfAbsent(entry.key(), entry) != null) {
-                errors.add(entry.at(), path(entry.key()), "this field is there twice");
+                errors.add(entry.at(), path(entry.key()), "duplicate field");
             }
         }
     }
@@ -79,13 +79,13 @@ final class FieldReader {
         return entries.containsKey(field);
     }
 
-    /** Notes an error at a field, or at the map if it is absent. */
+    /** Records an error at a field, or at the enclosing map if the field is absent. */
     void error(String field, String message) {
         Entry entry = entries.get(field);
         errors.add(entry == null ? at : entry.value().at(), path(field), message);
     }
 
-    /** A text that fits the pattern; numbers count as text. */
+    /** Reads a string that matches the pattern. Numbers are accepted as strings. */
     String text(String field, String otherwise, Pattern pattern, String what) {
         Node node = take(field);
         if (node == null) {
@@ -96,15 +96,15 @@ final class FieldReader {
                 && pattern.matcher(s.text()).matches()) {
             return s.text();
         }
-        error(field, what + " is needed, this is " + describe(node));
+        error(field, "expected " + what + ", got " + describe(node));
         return otherwise;
     }
 
-    /** A text that must be there. */
+    /** Reads a required string. */
     String requiredText(String field, Pattern pattern, String what) {
         if (!has(field)) {
             known.add(field);
-            error(field, "this field is needed: " + what);
+            error(field, "missing required field: expected " + what);
             return "";
         }
         return text(field, "", pattern, what);
@@ -123,7 +123,7 @@ final class FieldReader {
                 return value;
             }
         }
-        error(field, "a whole number is needed, " + least + " to " + most + " are allowed, this is " + describe(node));
+        error(field, "expected an integer from " + least + " to " + most + ", got " + describe(node));
         return otherwise;
     }
 
@@ -135,13 +135,13 @@ final class FieldReader {
         if (node instanceof Scalar s && s.kind() == Kind.BOOLEAN) {
             return TRUE.contains(s.text().toLowerCase(Locale.ROOT));
         }
-        error(field, "true or false is needed, this is " + describe(node));
+        error(field, "expected true or false, got " + describe(node));
         return otherwise;
     }
 
     /** An amount of memory in MiB. */
     int memoryMib(String field, int otherwise, int leastMib, int mostMib) {
-        return sizeMib(field, otherwise, leastMib, mostMib, "memory like 256MiB or 1GiB");
+        return sizeMib(field, otherwise, leastMib, mostMib, "a memory size like 256MiB or 1GiB");
     }
 
     /** A size in MiB. */
@@ -156,37 +156,36 @@ final class FieldReader {
                 return (int) mib;
             }
         }
-        error(field, what + " is needed, from " + leastMib + "MiB to " + mostMib + "MiB, this is " + describe(node));
+        error(field, "expected " + what + " (from " + leastMib + "MiB to " + mostMib + "MiB), got " + describe(node));
         return otherwise;
     }
 
-    /** The items of a list; none if it is absent. */
+    /** Reads the items of a list. An absent list is empty. */
     List<Node> list(String field, int most) {
         Node node = take(field);
         if (node == null) {
             return List.of();
         }
         if (!(node instanceof ListNode list)) {
-            error(field, "a list is needed, this is " + describe(node));
+            error(field, "expected a list, got " + describe(node));
             return List.of();
         }
         if (list.items().size() > most) {
             error(
                     field,
-                    "at most " + most + " items are allowed, these are "
-                            + list.items().size());
+                    "expected at most " + most + " items, got " + list.items().size());
             return List.of();
         }
         return list.items();
     }
 
-    /** Whether a field is there and a list. */
+    /** Whether the field is present and is a list. */
     boolean isList(String field) {
         Entry entry = entries.get(field);
         return entry != null && entry.value() instanceof ListNode;
     }
 
-    /** A list of texts that fit the pattern; none if it is absent. */
+    /** Reads a list of strings that match the pattern. An absent list is empty. */
     List<String> texts(String field, int most, Pattern pattern, String what) {
         List<String> texts = new ArrayList<>();
         for (Node node : list(field, most)) {
@@ -195,25 +194,25 @@ final class FieldReader {
                     && pattern.matcher(s.text()).matches()) {
                 texts.add(s.text());
             } else {
-                error(field, what + " is needed, one is " + describe(node));
+                error(field, "expected each item to be " + what + ", got " + describe(node));
             }
         }
         return texts;
     }
 
-    /** A map of fields, for a reader of its own; null if it is absent. */
+    /** Returns a nested map for another reader, or null if the field is absent. */
     Node map(String field) {
         return take(field);
     }
 
-    /** A map of texts to texts. */
+    /** Reads a map of strings to strings. */
     Map<String, String> texts(String field, int most, Pattern key, Pattern value, String what) {
         Node node = take(field);
         if (node == null) {
             return Map.of();
         }
         if (!(node instanceof MapNode map) || map.entries().size() > most) {
-            error(field, "a map of at most " + most + " texts is needed, this is " + describe(node));
+            error(field, "expected a map of at most " + most + " strings, got " + describe(node));
             return Map.of();
         }
         Map<String, String> texts = new LinkedHashMap<>();
@@ -225,23 +224,20 @@ final class FieldReader {
             if (!fits) {
                 errors.add(entry.at(), path(field) + "." + shown(entry.key()), what);
             } else if (texts.put(entry.key(), ((Scalar) entry.value()).text()) != null) {
-                errors.add(entry.at(), path(field) + "." + entry.key(), "this field is there twice");
+                errors.add(entry.at(), path(field) + "." + entry.key(), "duplicate field");
             }
         }
         return texts;
     }
 
-    /** Notes every field that was not taken, with the one that was probably meant. */
+    /** Reports every field that was not read as unknown, and suggests the closest known field. */
     void finish() {
         entries.values().stream().filter(entry -> !known.contains(entry.key())).forEach(entry -> {
             String nearest = EditDistance.nearest(entry.key(), known);
             errors.add(
                     entry.at(),
                     path(shown(entry.key())),
-                    "unknown field; "
-                            + (nearest == null
-                                    ? "known are " + String.join(", ", known)
-                                    : "did you mean " + nearest + "?"));
+                    "unknown field; " + (nearest == null ? "valid fields are " + String.join(", ", known) : "did you mean " + nearest + "?"));
         });
     }
 

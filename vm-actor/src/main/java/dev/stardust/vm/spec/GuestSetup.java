@@ -4,15 +4,16 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a guest is to be like beside its command. All may be null, which leaves it as it is in the image.
+ * Guest settings other than the command, such as host name, DNS and stop signal. A null field keeps the image's
+ * setting.
  *
- * @param hostname its name, where that is not the VM's
- * @param hosts addresses of names that are to be in its {@code /etc/hosts}
- * @param dns the name servers that it asks
- * @param tmpfs folders in memory, and their options as mount has them
- * @param readOnly whether its root cannot be written
- * @param stopSignal what asks its command to end
- * @param stopTimeoutS how long that may take
+ * @param hostname the guest's host name, if it differs from the VM's name
+ * @param hosts extra {@code /etc/hosts} entries, name to address
+ * @param dns name server addresses
+ * @param tmpfs tmpfs mount points and their mount options
+ * @param readOnly whether the root file system is read-only
+ * @param stopSignal the signal that stops the command
+ * @param stopTimeoutS seconds that the command may take to exit
  */
 public record GuestSetup(
         String hostname,
@@ -22,20 +23,20 @@ public record GuestSetup(
         Boolean readOnly,
         Integer stopSignal,
         Integer stopTimeoutS) {
-    /** As it is in the image. */
+    /** Keeps all of the image's settings. */
     public static final GuestSetup NONE = new GuestSetup(null, null, null, null, null, null, null);
 
-    /** How long a command may take to end unless its VM says otherwise. */
+    /** The default stop timeout, in seconds. */
     public static final int STOP_TIMEOUT_S = 10;
 
     private static final int SIGTERM = 15;
 
-    /** One of an image that names a signal, or null. */
+    /** Returns the settings of an image that declares a stop signal, or null if {@code signal} is null. */
     public static GuestSetup stoppedBy(Integer signal) {
         return signal == null ? null : new GuestSetup(null, null, null, null, null, signal, null);
     }
 
-    /** This, with what is not given from the image's; either may be null. */
+    /** Merges a VM's settings over its image's. Either may be null. */
     static GuestSetup over(GuestSetup setup, GuestSetup image) {
         if (setup == null || image == null) {
             return setup == null ? image : setup;
@@ -50,17 +51,17 @@ public record GuestSetup(
                 setup.stopTimeoutS);
     }
 
-    /** Whether its agent has something to do for it before the command starts. */
+    /** Whether the guest agent must apply any setting before it starts the command. */
     public boolean asksAgent() {
         return hosts != null || dns != null || tmpfs != null || readOnly != null;
     }
 
-    /** The signal that asks the command to end. */
+    /** Returns the stop signal, SIGTERM by default. */
     public int signal() {
         return stopSignal == null ? SIGTERM : stopSignal;
     }
 
-    /** How long it may take to end, in seconds. */
+    /** Returns the stop timeout in seconds. */
     public int patienceS() {
         return stopTimeoutS == null ? STOP_TIMEOUT_S : stopTimeoutS;
     }

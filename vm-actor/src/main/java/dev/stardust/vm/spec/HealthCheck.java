@@ -3,12 +3,12 @@ package dev.stardust.vm.spec;
 import java.util.List;
 
 /**
- * A command in the guest that tells whether its workload does its work.
+ * A health check: a command that runs periodically in the guest to test its workload.
  *
- * @param command the program and its arguments; code 0 means well
- * @param intervalS seconds between the end of one check and the next
- * @param timeoutS seconds after which a check has failed
- * @param retries so many failures in a row make the VM unhealthy
+ * @param command the program and its arguments; exit code 0 means healthy
+ * @param intervalS seconds between the end of one check and the start of the next
+ * @param timeoutS seconds after which a check counts as failed
+ * @param retries the number of consecutive failures that makes the VM unhealthy
  */
 public record HealthCheck(List<String> command, int intervalS, int timeoutS, int retries) {
     /** The program of port and heartbeat checks: the guest agent itself. */

@@ -2,16 +2,16 @@ package dev.stardust.vm.spec;
 
 import java.util.Locale;
 
-/** What runs a VM's guest. */
+/** The hypervisor that runs a VM. */
 public enum Hypervisor {
-    /** What the VM's host finds best for it: {@link #KVM} where that can run it, else {@link #QEMU}. */
+    /** The host chooses: {@link #KVM} if that can run the guest, otherwise {@link #QEMU}. */
     AUTO,
-    /** Our own VMM on the host's KVM. */
+    /** Stardust's own VMM on the host's KVM. */
     KVM,
-    /** A process of QEMU, on whatever the host has. */
+    /** A QEMU process, with whichever accelerator the host has. */
     QEMU;
 
-    /** Its name for people and files. */
+    /** Returns the name used in output and in deployment files. */
     public String label() {
         return name().toLowerCase(Locale.ROOT);
     }

@@ -1,21 +1,21 @@
 package dev.stardust.vm.spec;
 
 /**
- * How a VM is kept as it is.
+ * Snapshot options: what a snapshot of a VM includes and how it is taken.
  *
- * @param quiesce whether its agent has all written to its disks first, and nothing written meanwhile
- * @param disksAlone whether its memory is left out
- * @param level of zstd for what is new to the cluster; 0 for its host's own
- * @param devices true if the state of its processors and devices is kept even without its memory, else null
+ * @param quiesce whether the guest agent first flushes and freezes the guest's file systems
+ * @param disksAlone whether memory is omitted
+ * @param level the zstd level for new chunks; 0 for the host's default
+ * @param devices true to save vCPU and device state even without memory, otherwise null
  */
 public record Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices) {
-    /** All of it, without a word to its guest. */
+    /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
-    /** Higher ones take too much memory. */
+    /** The highest zstd level. Higher levels need too much memory. */
     public static final int HIGHEST_LEVEL = 19;
 
-    /** With processors and devices if with memory. */
+    /** Creates options that save vCPU and device state only together with memory. */
     public Keeping(boolean quiesce, boolean disksAlone, int level) {
         this(quiesce, disksAlone, level, null);
     }

@@ -8,8 +8,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Sizes of memory and disks as people write them: {@code 256MiB}, {@code 256M}, {@code 0.5g}. Units are binary, as docker, QEMU and
- * kubectl's {@code Mi} have them; a number alone counts MiB, as for QEMU.
+ * Parses memory and disk sizes such as {@code 256MiB}, {@code 256M} and {@code 0.5g}. Units are binary, as in Docker
+ * and QEMU. A number without a unit means MiB.
  */
 public final class MemorySize {
     private static final Pattern FORM =
@@ -20,7 +20,7 @@ public final class MemorySize {
 
     private MemorySize() {}
 
-    /** The size in whole MiB, rounded; empty if the text is none. */
+    /** Returns the size rounded to whole MiB, or empty if the text is not a size. */
     public static OptionalLong mib(String text) {
         Matcher form = FORM.matcher(text.strip());
         if (!form.matches()) {

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The entries of {@code networks} of a VM. */
+/** Parses the {@code networks} field of a VM in a deployment file. */
 final class NetworkFields {
     private static final int MAX_NETWORKS = 4;
     private static final int MAX_PORTS = 16;
@@ -21,9 +21,9 @@ final class NetworkFields {
     private NetworkFields() {}
 
     /**
-     * Reads them.
+     * Reads the networks. Errors are recorded in the reader.
      *
-     * @param replicated whether several VMs are to have them, which cannot share an address or a port
+     * @param replicated whether the entry has a {@code count}; replicas cannot share a MAC address or a host port
      */
     static List<VmSpec.Network> read(FieldReader vm, boolean replicated) {
         List<Node> nodes = vm.list("networks", MAX_NETWORKS);
@@ -38,23 +38,23 @@ final class NetworkFields {
     private static VmSpec.Network network(FieldReader in, boolean replicated) {
         boolean bridged = in.text("type", "nat", TYPE, "nat or bridged").equals("bridged");
         String bridge = in.text("bridge", null, BRIDGE, "the name of a bridge on the hosts");
-        String mac = in.text("mac", null, MAC, "an address like 02:53:44:00:01:02, its first byte even,");
+        String mac = in.text("mac", null, MAC, "a MAC address with an even first byte, like 02:53:44:00:01:02");
         int mtu = in.wholeNumber("mtu", NicSpec.DEFAULT_MTU, MIN_MTU, MAX_MTU);
-        String limit = in.text("limit", null, LIMIT, "a limit each way like 100Mbit");
+        String limit = in.text("limit", null, LIMIT, "a bandwidth limit per direction, like 100Mbit");
         List<PortForward> ports = ports(in);
         in.finish();
         if (bridged && bridge == null && !in.has("bridge")) {
-            in.error("bridge", "this field is needed for a bridged network: the name of a bridge on the hosts");
+            in.error("bridge", "missing required field for 'type: bridged': expected the name of a bridge on the hosts");
         }
         if (!bridged && in.has("bridge")) {
-            in.error("bridge", "a network of type nat has no bridge: add type: bridged, or leave it out");
+            in.error("bridge", "a nat network has no bridge: add 'type: bridged', or remove 'bridge'");
         }
         if (bridged && in.has("ports")) {
-            in.error("ports", "ports are forwarded to networks of type nat only");
+            in.error("ports", "ports can be published only on a network with 'type: nat'");
         }
         for (String own : new String[] {"mac", "ports"}) {
             if (replicated && in.has(own)) {
-                in.error(own, "several VMs cannot share it: leave it out, or list them one by one");
+                in.error(own, "replicas cannot share this value: remove the field, or list the VMs separately instead of" + " using 'count'");
             }
         }
         return new VmSpec.Network(bridge, mac, mtu, mbits(limit), ports);
@@ -75,7 +75,7 @@ final class NetworkFields {
             }
         }
         if (ports.size() > MAX_PORTS) {
-            in.error("ports", "at most " + MAX_PORTS + " ports are allowed, these are " + ports.size());
+            in.error("ports", "expected at most " + MAX_PORTS + " ports, got " + ports.size());
         }
         return ports;
     }

@@ -2,14 +2,14 @@ package dev.stardust.vm.spec;
 
 import java.util.List;
 
-/** A document as a tree that remembers where each part stands; lines and columns count from 1. */
+/** A parsed YAML or JSON value with its position in the file, for error messages. Lines and columns start at 1. */
 sealed interface Node {
     Position at();
 
-    /** A place in the text. */
+    /** A position in the file. */
     record Position(int line, int column) {}
 
-    /** A map in the order of the text; a key may be there twice. */
+    /** A map in file order. It may contain duplicate keys. */
     record MapNode(Position at, List<Entry> entries) implements Node {}
 
     /** A key and its value. */
@@ -17,10 +17,9 @@ sealed interface Node {
 
     record ListNode(Position at, List<Node> items) implements Node {}
 
-    /** A text, number, boolean or null as it was written. */
+    /** A string, number, boolean or null, with its original spelling. */
     record Scalar(Position at, Kind kind, String text) implements Node {}
 
-    /** What kind of scalar it is. */
     enum Kind {
         TEXT,
         WHOLE_NUMBER,

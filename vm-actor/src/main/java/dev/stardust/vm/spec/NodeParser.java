@@ -19,7 +19,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.yaml.snakeyaml.error.YAMLException;
 
-/** Reads YAML, or JSON if the file's name ends in {@code .json}, as a {@link Node}. One document, no aliases or tags. */
+/**
+ * Parses YAML, or JSON if the file name ends in {@code .json}, into a {@link Node} tree. It accepts a single document
+ * without aliases or tags.
+ */
 final class NodeParser {
     static final int MAX_CHARACTERS = 1 << 20;
     private static final int MAX_DEPTH = 20;
@@ -38,10 +41,10 @@ final class NodeParser {
         this.parser = parser;
     }
 
-    /** Throws {@link SpecException} alone. */
+    /** Throws only {@link SpecException}. */
     static Node parse(String file, String text) {
         if (text.length() > MAX_CHARACTERS) {
-            throw error(file, null, "longer than " + MAX_CHARACTERS + " characters");
+            throw error(file, null, "the file is too long: the limit is " + MAX_CHARACTERS + " characters");
         }
         try (JsonParser parser = (file.endsWith(".json") ? JSON : YAML).createParser(text)) {
             return new NodeParser(file, parser).document();
@@ -58,7 +61,7 @@ final class NodeParser {
         }
         Node node = value();
         if (parser.nextToken() != null) {
-            throw error(file, here(), "a second document: only one is allowed");
+            throw error(file, here(), "found a second document, but a deployment file can contain only one");
         }
         return node;
     }
@@ -75,7 +78,7 @@ final class NodeParser {
             case VALUE_NUMBER_FLOAT -> new Scalar(at, Kind.NUMBER, parser.getText());
             case VALUE_TRUE, VALUE_FALSE -> new Scalar(at, Kind.BOOLEAN, parser.getText());
             case VALUE_NULL -> new Scalar(at, Kind.NULL, "null");
-            default -> throw error(file, at, "this does not belong here");
+            default -> throw error(file, at, "unexpected token");
         };
     }
 
@@ -101,7 +104,7 @@ final class NodeParser {
     private JsonToken next() throws IOException {
         JsonToken token = parser.nextToken();
         if (token == null) {
-            throw error(file, here(), "the document ends too early");
+            throw error(file, here(), "unexpected end of file");
         }
         return token;
     }
@@ -130,10 +133,10 @@ final class NodeParser {
                 List.of(new SpecError(file, at == null ? 0 : at.line(), at == null ? 0 : at.column(), "", message)));
     }
 
-    /** What the parser was at, and what it met there: the first line that says so. */
+    /** Shortens a parser error to its first line and the first line that says what was found or expected. */
     private static String reason(String message) {
         List<String> lines = String.valueOf(message).lines().map(String::strip).toList();
-        String first = lines.isEmpty() ? "cannot be read" : lines.get(0);
+        String first = lines.isEmpty() ? "cannot parse the file" : lines.get(0);
         return lines.stream()
                 .skip(1)
                 .filter(line -> line.startsWith("found ") || line.startsWith("expected "))

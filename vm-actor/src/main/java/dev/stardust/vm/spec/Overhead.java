@@ -3,27 +3,27 @@ package dev.stardust.vm.spec;
 import dev.stardust.vm.qemu.Accelerator;
 
 /**
- * What a VM takes of its host's memory beside its guest's RAM, in MiB, rounded up from what was measured: docs/internals/performance.md.
- * Placement counts it, and {@code inspect} shows what it is at the moment.
+ * Estimates the host memory that a VM needs in addition to its guest RAM, for placement. The values are in MiB and are
+ * rounded up from the measurements in docs/internals/performance.md. {@code inspect} shows the actual use.
  */
 public final class Overhead {
-    /** A VM's part of a worker that others share: threads, tables of the kernel, what was read of disks. */
+    /** A VM's share of a shared worker: threads, kernel tables and cached disk data. */
     private static final int KVM = 3;
 
-    /** The same, and a process of QEMU without translated code. */
+    /** The worker share plus a QEMU process, excluding its translation cache. */
     private static final int QEMU = 32;
 
-    /** A JVM of its own. */
+    /** A dedicated worker JVM. */
     private static final int OWN_WORKER = 70;
 
     private Overhead() {}
 
     /**
-     * Beside the guest's RAM.
+     * Returns the overhead in MiB.
      *
-     * @param on what runs it; where that is not known, it costs what the dearer one does
-     * @param guestMib its guest's RAM
-     * @param ownWorker whether it shares no worker
+     * @param on the hypervisor; {@code AUTO} counts as QEMU, which needs more
+     * @param guestMib the guest's RAM
+     * @param ownWorker whether the VM has a dedicated worker
      */
     public static int mib(Hypervisor on, int guestMib, boolean ownWorker) {
         int base = on == Hypervisor.KVM ? KVM : QEMU + Accelerator.translationMib(guestMib);

@@ -7,15 +7,15 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * How the cluster looks after a VM. No part of what the VM is made of.
+ * The restart policy and placement constraints of a VM. Changing them does not change the VM itself.
  *
- * @param tries how many failures in a row are made good; 0 for any number
- * @param stays whether rebalancing leaves it where it is
- * @param priority higher ones get room first when a host dies
- * @param require labels that its host must have
- * @param prefer labels that its host should have
- * @param with a VM whose host it should be on, or null
- * @param apart whether no other VM of its group may be on its host
+ * @param tries the maximum number of restarts after consecutive failures; 0 for no limit
+ * @param stays whether rebalancing skips the VM
+ * @param priority after a host failure, VMs with a higher priority are placed first
+ * @param require labels that the host must have
+ * @param prefer labels that the host should have
+ * @param with a VM whose host this VM should share, or null
+ * @param apart whether VMs of the same group must be on different hosts
  */
 public record Rules(
         Restart restart,
@@ -27,36 +27,36 @@ public record Rules(
         Map<String, String> prefer,
         String with,
         boolean apart) {
-    /** Of a VM whose file says nothing. */
+    /** The defaults: no restarts and no constraints. */
     public static final Rules NONE =
             new Rules(Restart.NEVER, 0, Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
 
-    /** Name or text of a host's label. */
+    /** Matches the key or the value of a host label. */
     public static final Pattern LABEL = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._/-]{0,62}");
 
     public static final int MOST_LABELS = 32;
     public static final String LABEL_RULE =
-            "a label's name and text are 1 to 63 of letters, digits, '.', '_', '/' and '-'";
+            "a label's key and value must each be 1 to 63 letters, digits, '.', '_', '/' or '-'";
 
     private static final Pattern RESTART =
             Pattern.compile("never|no|always|unless-stopped|on-failure(:[1-9][0-9]{0,3})?");
     private static final Pattern FROM = Pattern.compile("image|snapshot|host");
     private static final int HIGHEST_PRIORITY = 1_000;
 
-    /** When a VM that has ended starts again. */
+    /** When a VM that has exited is restarted. */
     public enum Restart {
         NEVER,
         ON_FAILURE,
         UNLESS_STOPPED,
-        /** Also one that was stopped, once its host has booted anew. */
+        /** Also restarts a VM that the user stopped, after its host reboots. */
         ALWAYS
     }
 
-    /** What a VM begins with on another host when its own has died. */
+    /** What a VM restarts from on another host after its own host fails. */
     public enum Origin {
         IMAGE,
         SNAPSHOT,
-        /** It waits for its host. */
+        /** No failover: the VM waits for its host to return. */
         HOST
     }
 
@@ -65,7 +65,7 @@ public record Rules(
         prefer = new TreeMap<>(prefer);
     }
 
-    /** Those of a VM; what is wrong is noted in the reader. */
+    /** Reads a VM's rules. Errors are recorded in the reader. */
     static Rules read(FieldReader vm) {
         List<String> restart =
                 List.of(vm.text("restart", "never", RESTART, "never, always, unless-stopped or on-failure[:N]")
@@ -73,10 +73,10 @@ public record Rules(
         Restart when = restart.get(0).equals("no") ? Restart.NEVER : Restart.valueOf(constant(restart.get(0)));
         Origin from = Origin.valueOf(constant(vm.text("restartFrom", "image", FROM, "image, snapshot or host")));
         if (vm.has("restartFrom") && when == Restart.NEVER) {
-            vm.error("restartFrom", "it is for a VM that is restarted: add 'restart: always' or the like");
+            vm.error("restartFrom", "needs a restart policy: add one, such as 'restart: always'");
         }
         if (from == Origin.SNAPSHOT && !vm.has("snapshots")) {
-            vm.error("restartFrom", "it takes a schedule: add 'snapshots: {every: 10m}' or the like");
+            vm.error("restartFrom", "'snapshot' needs scheduled snapshots: add a schedule, such as 'snapshots: {every: 10m}'");
         }
         boolean stays = !vm.flag("rebalance", true);
         int priority = vm.wholeNumber("priority", 0, 0, HIGHEST_PRIORITY);
@@ -91,7 +91,7 @@ public record Rules(
                 priority,
                 place.texts("require", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
                 place.texts("prefer", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
-                place.text("with", null, VmFields.NAME, "a VM's name"),
+                place.text("with", null, VmFields.NAME, "a VM name"),
                 place.flag("apart", false));
         place.finish();
         return rules;
@@ -101,7 +101,7 @@ public record Rules(
         return word.toUpperCase(Locale.ROOT).replace('-', '_');
     }
 
-    /** The policy as files have it. */
+    /** Returns the restart policy as written in a deployment file. */
     public String restartWords() {
         return restart.name().toLowerCase(Locale.ROOT).replace('_', '-') + (tries == 0 ? "" : ":" + tries);
     }

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** The fields of a VM that tell what its guest is like beside the command. */
+/** Parses the deployment file fields that make up a {@link GuestSetup}. */
 final class SetupFields {
     private static final int NOT_GIVEN = -1;
     private static final int MAX_HOSTS = 100;
@@ -21,14 +21,14 @@ final class SetupFields {
 
     private SetupFields() {}
 
-    /** Null if nothing is given; what is wrong is noted in the reader. */
+    /** Returns null if none of the fields is set. Errors are recorded in the reader. */
     static GuestSetup read(FieldReader in) {
-        String hostname = in.text("hostname", null, HOST_NAME, "a host name of at most 63 of A-Z a-z 0-9 . _ and -");
+        String hostname = in.text("hostname", null, HOST_NAME, "a host name of at most 63 letters, digits, '.', '_' or '-'");
         Map<String, String> hosts = in.texts(
-                "hosts", MAX_HOSTS, HOST_NAME, HOST_ADDRESS, "an entry is like name: 10.0.0.5, or name: host-gateway");
-        List<String> dns = in.texts("dns", MAX_SERVERS, SERVER, "an address of a name server");
+                "hosts", MAX_HOSTS, HOST_NAME, HOST_ADDRESS, "expected an entry like 'name: 10.0.0.5' or 'name: host-gateway'");
+        List<String> dns = in.texts("dns", MAX_SERVERS, SERVER, "the IP address of a name server");
         Map<String, String> tmpfs = new LinkedHashMap<>();
-        for (String folder : in.texts("tmpfs", MAX_FOLDERS, FOLDER, "a folder, as in /cache or /cache:size=64m,exec")) {
+        for (String folder : in.texts("tmpfs", MAX_FOLDERS, FOLDER, "a mount point like /cache or /cache:size=64m,exec")) {
             String[] parts = folder.split(":", 2);
             tmpfs.put(parts[0], parts.length == 1 ? "" : parts[1]);
         }
@@ -36,7 +36,7 @@ final class SetupFields {
         String signal = in.text("stopSignal", null, SIGNAL, "a signal like SIGQUIT or 3");
         Integer number = signal == null ? null : Signals.number(signal).orElse(null);
         if (signal != null && number == null) {
-            in.error("stopSignal", "a signal like SIGQUIT or 3 is needed, this is '" + signal + "'");
+            in.error("stopSignal", "expected a signal like SIGQUIT or 3, got '" + signal + "'");
         }
         int timeoutS = in.wholeNumber("stopTimeoutS", NOT_GIVEN, 0, MAX_STOP_S);
         GuestSetup setup = new GuestSetup(

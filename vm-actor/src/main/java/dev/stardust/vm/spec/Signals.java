@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Names of Linux' signals. */
+/** Converts Linux signal names to numbers. */
 public final class Signals {
     private static final int MOST = 64;
     private static final int FIRST_REAL_TIME = 34;
 
-    /** From 1 on, as on all machines that we run on. */
+    /** In numerical order, starting at 1. The numbers are the same on all supported architectures. */
     private static final List<String> NAMES = Arrays.asList(
             ("HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU"
                             + " URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS")
@@ -18,7 +18,7 @@ public final class Signals {
 
     private Signals() {}
 
-    /** The number of a signal as people write it: {@code SIGTERM}, {@code term}, {@code 15}, {@code RTMIN+3}. */
+    /** Parses a signal such as {@code SIGTERM}, {@code term}, {@code 15} or {@code RTMIN+3}. */
     public static Optional<Integer> number(String text) {
         String name = text.toUpperCase(Locale.ROOT).replaceFirst("^SIG", "");
         if (name.matches("[0-9]{1,2}")) {

@@ -13,11 +13,11 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Snapshots that the cluster makes of a VM by itself, and which of them stay: each that one of the rules keeps.
+ * The snapshot schedule and retention policy of a VM. A snapshot is retained if any of the rules selects it.
  *
- * @param keepLast the newest so many
- * @param keepHourly the newest of each of the last so many hours that have one
- * @param keepDaily the same of days, by UTC
+ * @param keepLast retains this many of the newest snapshots
+ * @param keepHourly retains the newest snapshot of each hour, for this many hours that have a snapshot
+ * @param keepDaily does the same for days in UTC
  */
 public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keepDaily, Keeping how) {
     private static final Pattern EVERY = Pattern.compile("hourly|daily|[1-9][0-9]{0,3} ?[smhd]");
@@ -25,14 +25,14 @@ public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keep
     private static final int MOST_KEPT = 1_000;
     private static final int USUALLY_KEPT = 3;
 
-    /** That of a VM, or null; what is wrong is noted in the reader. */
+    /** Reads a VM's policy, or returns null if it has none. Errors are recorded in the reader. */
     static SnapshotPolicy read(FieldReader vm) {
         Node node = vm.map("snapshots");
         if (node == null) {
             return null;
         }
         FieldReader in = new FieldReader(vm.errors(), vm.path("snapshots"), node);
-        String every = in.requiredText("every", EVERY, "a time like 30m, 6h or 1d");
+        String every = in.requiredText("every", EVERY, "an interval like 30m, 6h or 1d");
         SnapshotPolicy policy = new SnapshotPolicy(
                 every.isEmpty() ? 0 : period(every).toSeconds(),
                 in.wholeNumber("keepLast", USUALLY_KEPT, 1, MOST_KEPT),
@@ -54,12 +54,12 @@ public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keep
         };
     }
 
-    /** Whether another is to be made. One from the future, by a clock that was wrong, holds none up. */
+    /** Whether the next snapshot is due. A timestamp far in the future, from a wrong clock, does not delay it. */
     public boolean isDue(Collection<Instant> made, Instant now) {
         return made.stream().noneMatch(at -> Duration.between(at, now).abs().toSeconds() < everyS);
     }
 
-    /** The names of those that no rule keeps; those from the future take no other's place. */
+    /** Returns the snapshots that no rule retains. Snapshots dated in the future are kept and do not count. */
     public List<String> expired(Map<String, Instant> made, Instant now) {
         List<String> newestFirst = made.keySet().stream()
                 .filter(name -> !made.get(name).isAfter(now))

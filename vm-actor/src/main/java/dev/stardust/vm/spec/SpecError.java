@@ -1,11 +1,11 @@
 package dev.stardust.vm.spec;
 
 /**
- * One thing that is wrong in a spec.
+ * One validation error in a deployment file, with its position.
  *
- * @param line from 1; 0 if the place is not known
- * @param column from 1; 0 if the place is not known
- * @param path the field, for example {@code vms[0].memory}; empty for the document
+ * @param line starts at 1; 0 if unknown
+ * @param column starts at 1; 0 if unknown
+ * @param path the field, for example {@code vms[0].memory}; empty for the whole document
  */
 public record SpecError(String file, int line, int column, String path, String message) {
     @Override

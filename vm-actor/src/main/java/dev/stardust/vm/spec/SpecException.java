@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** A spec is not what it should be; the message has a line for each error. */
+/** Thrown for an invalid deployment file. The message has one line per error. */
 public final class SpecException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -14,7 +14,7 @@ public final class SpecException extends RuntimeException {
         this.errors = List.copyOf(errors);
     }
 
-    /** All that was found, in the order of the file. */
+    /** Returns all errors in file order. */
     public List<SpecError> errors() {
         return errors;
     }

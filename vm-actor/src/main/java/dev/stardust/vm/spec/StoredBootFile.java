@@ -5,16 +5,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A kernel, initrd or module that came in a bundle: it is in the cluster's chunks, and a {@link Boot} names it in place of a path.
+ * A kernel, initrd or module that was loaded from a bundle into the chunk store. A {@link Boot} refers to it by a
+ * special name instead of a path.
  *
  * @param manifest id of its manifest, hex
- * @param linux whether it is a Linux, which not every KVM runs
+ * @param linux whether it is a Linux kernel, which some KVM hosts cannot run
  */
 public record StoredBootFile(String manifest, boolean linux) {
 
     private static final Pattern NAME = Pattern.compile("stored(-linux)?:([0-9a-f]{64})");
 
-    /** Nothing for a path. */
+    /** Parses a name returned by {@link #name}. Returns empty for an ordinary path. */
     public static Optional<StoredBootFile> named(String file) {
         Matcher name = NAME.matcher(file);
         return name.matches()
@@ -22,7 +23,7 @@ public record StoredBootFile(String manifest, boolean linux) {
                 : Optional.empty();
     }
 
-    /** What stands in place of a path. */
+    /** Returns the name that is used instead of a path. */
     public String name() {
         return (linux ? "stored-linux:" : "stored:") + manifest;
     }

@@ -1,20 +1,20 @@
 package dev.stardust.vm.spec;
 
 /**
- * How the VMs of a deployment are changed: a few at a time, each watched.
+ * The rolling update settings of a deployment.
  *
- * @param maxUnavailable how many at a time
- * @param healthyS how long each must have been well before it counts
- * @param deadlineS by when it must have begun to be
- * @param rollback whether all go back when one fails; else the rest stays as it was
- * @param freshDisks whether a VM whose image is another begins with that, and loses what it wrote to its disks
+ * @param maxUnavailable how many VMs are updated at a time
+ * @param healthyS seconds that a VM must stay healthy to count as updated
+ * @param deadlineS seconds within which a VM must become healthy
+ * @param rollback whether all VMs are rolled back when one fails; otherwise the update halts
+ * @param freshDisks whether a VM whose image changed boots the new image and loses its disk writes
  */
 public record Update(int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks) {
     private static final int LONGEST_S = 3_600;
     private static final int USUALLY_HEALTHY_S = 10;
     private static final int USUAL_DEADLINE_S = 300;
 
-    /** That of a file, or null; what is wrong is noted in the reader. */
+    /** Reads the {@code update} field, or returns null if it is absent. Errors are recorded in the reader. */
     static Update read(FieldReader file) {
         Node node = file.map("update");
         if (node == null) {

@@ -19,10 +19,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** The fields of an entry of {@code vms}. */
+/** Parses one entry of the {@code vms} list in a deployment file. */
 final class VmFields {
     static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,40}");
-    static final String NAME_RULE = "a name of 1 to 40 of a-z, 0-9 and -";
+    static final String NAME_RULE = "a name of 1 to 40 characters from a-z, 0-9 and -";
     static final int LEAST_MEMORY_MIB = 8;
     static final int MOST_CPUS = 32;
     private static final int USUAL_MEMORY_MIB = 256;
@@ -31,13 +31,13 @@ final class VmFields {
     private static final int MAX_COUNT = 1_000;
     private static final int MAX_DISKS = 8;
 
-    /** What a writable disk has at most. */
+    /** The maximum size of a writable disk. */
     private static final int MOST_DISK_MIB = 4 << 20;
 
     private static final int MAX_IOPS = 10_000_000;
     private static final int MAX_LABELS = 64;
 
-    /** What the VMM lets a command line have, without what it appends itself. */
+    /** The VMM's limit for a kernel command line, excluding the options that the VMM appends. */
     private static final int MAX_ARGS_BYTES = 2047;
 
     private static final Pattern ARGS = Pattern.compile("[\\x20-\\x7e]*");
@@ -58,21 +58,21 @@ final class VmFields {
     private VmFields() {}
 
     /**
-     * One spec for each replica, none without a name; what is wrong is noted in the reader.
+     * Returns one spec per replica, or none if the entry has no valid name. Errors are recorded in the reader.
      *
-     * @param spreadOfAll the group of VMs that do not name one of their own, or null
-     * @param counts in place of those of the file; one that is used is taken out
+     * @param spreadOfAll the spread group for VMs that set none, or null
+     * @param counts overrides of {@code count} by entry name; a used override is removed from the map
      */
     static List<VmSpec> read(FieldReader in, String deployment, String spreadOfAll, Map<String, Integer> counts) {
         String name = in.requiredText("name", NAME, NAME_RULE);
         int written = in.wholeNumber("count", 0, 1, MAX_COUNT);
         int count = in.has("count") && counts.containsKey(name) ? counts.remove(name) : written;
         if (count < 0 || count > MAX_COUNT) {
-            in.error("count", "0 to " + MAX_COUNT + " are allowed, not " + count);
+            in.error("count", "expected an integer from 0 to " + MAX_COUNT + ", got " + count);
             return List.of();
         }
-        String image = in.text("image", null, NAME, "an image's name");
-        String base = in.text("base", null, NAME, "a base's name");
+        String image = in.text("image", null, NAME, "an image name");
+        String base = in.text("base", null, NAME, "the name of a base or snapshot");
         int memoryMib =
                 in.memoryMib("memory", base == null ? USUAL_MEMORY_MIB : 0, LEAST_MEMORY_MIB, MemoryLayout.MOST_MIB);
         Cpus cpus = new Cpus(
@@ -93,7 +93,7 @@ final class VmFields {
                 MAX_LABELS,
                 LABEL_KEY,
                 LABEL_VALUE,
-                "a label is a name of at most 128 characters without blanks, and a line of text of at most 255");
+                "a label needs a key of at most 128 characters without spaces or '=', and a single-line" + " value of at most 255 characters");
         String spread = in.flag("spread", false) || rules.apart() ? deployment + "/" + name : spreadOfAll;
         Hypervisor hypervisor = Hypervisor.valueOf(
                 in.text("hypervisor", "auto", HYPERVISOR, "auto, kvm or qemu").toUpperCase(Locale.ROOT));
@@ -101,11 +101,11 @@ final class VmFields {
         requireNoneHidden(in, extras, workload.guest());
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {
-            in.error("snapshots", "none can be made of a VM with a folder of its host or a BIOS: leave this out");
+            in.error("snapshots", "a VM with a host directory or 'boot: bios' cannot be snapshotted: remove 'snapshots'");
         }
         in.finish();
         if (in.has("count") && name.length() + 1 + Integer.toString(count).length() > MAX_NAME_LENGTH) {
-            in.error("name", "with -" + count + " added it is longer than " + MAX_NAME_LENGTH + " characters");
+            in.error("name", "the name is longer than " + MAX_NAME_LENGTH + " characters once the replica suffix -" + count + " is added");
         }
         if (name.isEmpty()) {
             return List.of();
@@ -133,7 +133,7 @@ final class VmFields {
                 : List.of(spec);
     }
 
-    /** What is mounted below a folder in memory would be under it. */
+    /** Rejects a tmpfs that would cover the mount point of a volume or host directory. */
     private static void requireNoneHidden(FieldReader in, Extras extras, GuestSetup guest) {
         if (guest.tmpfs() != null) {
             Stream.concat(
@@ -141,7 +141,7 @@ final class VmFields {
                             extras.folders().stream().map(FolderMount::path))
                     .filter(path ->
                             guest.tmpfs().keySet().stream().anyMatch(tmpfs -> (path + "/").startsWith(tmpfs + "/")))
-                    .forEach(path -> in.error("tmpfs", "it would hide the volume or folder at " + path));
+                    .forEach(path -> in.error("tmpfs", "this tmpfs would hide the volume or host directory mounted at " + path));
         }
     }
 
@@ -164,19 +164,19 @@ final class VmFields {
         String protocol =
                 in.text("boot", "auto", PROTOCOL, "one of " + PROTOCOL.pattern().replace("|", ", "));
         if (initrd != null && kernel == null) {
-            in.error("initrd", "it needs a kernel that takes it: name one");
+            in.error("initrd", "an initrd needs a kernel: set 'kernel'");
         }
         boolean bios = protocol.equals("bios");
         boolean fromCd = in.has("cd") && kernel == null;
         if (bios && !fromCd) {
-            in.error("boot", "a BIOS starts what is in the CD drive: name a cd, and no kernel");
+            in.error("boot", "'bios' boots from the CD drive: set 'cd', and remove 'kernel'");
         }
         if (bios && !args.isEmpty()) {
-            in.error("args", "what a BIOS starts from a cd has its own command line: leave args out");
+            in.error("args", "with 'boot: bios' the CD's boot loader sets the kernel command line: remove 'args'");
         }
-        String isoEntry = in.text("isoEntry", null, ENTRY, "number, title or id of an entry of the CD's boot menu");
+        String isoEntry = in.text("isoEntry", null, ENTRY, "the number, title or id of an entry in the CD's boot menu");
         if (isoEntry != null && (!fromCd || bios)) {
-            in.error("isoEntry", "only a VM with a cd, no kernel and no BIOS takes its kernel from the CD");
+            in.error("isoEntry", "applies only when the kernel is taken from the CD: set 'cd', and remove 'kernel' and" + " 'boot: bios'");
         }
         return new Boot(
                 kernel,
@@ -197,25 +197,25 @@ final class VmFields {
             module.finish();
         }
         if (!modules.isEmpty() && (!in.has("kernel") || in.has("initrd"))) {
-            in.error("modules", "they are for a Multiboot kernel: name one, and no initrd");
+            in.error("modules", "modules need a Multiboot kernel: set 'kernel', and remove 'initrd'");
         }
         return modules;
     }
 
-    /** The kernel's: {@code args} if that is a text, and {@code cmdline}, which leaves {@code args} to the command. */
+    /** Builds the kernel command line from {@code fastBoot}, {@code args} (if it is a string) and {@code cmdline}. */
     private static String commandLine(FieldReader in) {
-        String rule = "a command line of printable ASCII";
+        String rule = "a kernel command line in printable ASCII";
         String args = in.isList(WorkloadFields.ARGUMENTS) ? "" : in.text(WorkloadFields.ARGUMENTS, "", ARGS, rule);
         String line = Stream.of(FastBoot.read(in), args, in.text("cmdline", "", ARGS, rule))
                 .filter(words -> !words.isEmpty())
                 .collect(Collectors.joining(" "));
         if (in.has("cmdline") && in.has("base")) {
-            in.error("cmdline", "the kernel of a base has started already: leave this out");
+            in.error("cmdline", "a VM that starts from a base does not boot a kernel: remove 'cmdline'");
         }
         if (line.length() > MAX_ARGS_BYTES) {
             in.error(
                     args.isEmpty() ? "cmdline" : "args",
-                    "at most " + MAX_ARGS_BYTES + " bytes are allowed, these are " + line.length());
+                    "expected a kernel command line of at most " + MAX_ARGS_BYTES + " bytes, got " + line.length());
         }
         return line;
     }
@@ -226,19 +226,19 @@ final class VmFields {
         if (image != null) {
             disks.add(new VmSpec.Disk(image, false, DiskLimit.NONE, size));
         } else if (size != null) {
-            in.error("diskSize", "it is the size of the disk of image: name one, or give a disk of disks its size");
+            in.error("diskSize", "applies to the disk created from 'image': set 'image', or set 'size' on an entry of 'disks'");
         }
         List<Node> more = in.list("disks", MAX_DISKS - disks.size());
         for (int i = 0; i < more.size(); i++) {
             FieldReader disk = new FieldReader(in.errors(), in.path("disks[" + i + "]"), more.get(i));
-            String of = disk.requiredText("image", NAME, "an image's name");
+            String of = disk.requiredText("image", NAME, "an image name");
             disks.add(new VmSpec.Disk(of, disk.flag("readonly", false), limit(disk), sizeMib(disk, "size")));
             disk.finish();
         }
         return disks;
     }
 
-    /** Null if it is not given. */
+    /** Returns null if the field is absent. */
     private static Integer sizeMib(FieldReader in, String field) {
         int mib = in.sizeMib(field, 0, 1, MOST_DISK_MIB, "a size like 512MiB or 20GiB");
         return mib == 0 ? null : Integer.valueOf(mib);

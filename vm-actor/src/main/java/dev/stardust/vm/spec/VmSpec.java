@@ -8,19 +8,19 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What one VM is to be.
+ * The desired configuration of one VM, as the user wrote it. Image and base names are not resolved yet.
  *
- * @param base name of a base that its RAM starts from, or null
- * @param memoryMib RAM in MiB; 0 means as much as the base has
- * @param boot what it starts, if not from a base
- * @param networks its network interfaces
- * @param extras its other devices
- * @param strict whether it gets a worker process of its own
- * @param spread name of a group whose VMs should run on different hosts, or null
- * @param hypervisor what runs it
- * @param workload what runs in its guest, what is not given is the image's
- * @param snapshots those that are made of it unasked, or null; no part of the digest by which a changed VM is known
- * @param rules how the cluster looks after it; likewise
+ * @param base the base or snapshot to start from, or null
+ * @param memoryMib RAM in MiB; 0 to use the base's size
+ * @param boot what to boot; unused with a base
+ * @param networks network interfaces
+ * @param extras optional devices and mounts
+ * @param strict whether the VM gets a dedicated worker process
+ * @param spread a group whose VMs should run on different hosts, or null
+ * @param hypervisor the requested hypervisor
+ * @param workload the guest's command; unset parts come from the image
+ * @param snapshots the snapshot schedule, or null; excluded from the digest that detects a changed VM
+ * @param rules the restart policy and placement constraints; also excluded from the digest
  */
 public record VmSpec(
         String name,
@@ -44,7 +44,7 @@ public record VmSpec(
         labels = Collections.unmodifiableMap(new LinkedHashMap<>(labels));
     }
 
-    /** The same with other CPUs. */
+    /** Returns a copy with other vCPUs. */
     public VmSpec with(Cpus other) {
         return new VmSpec(
                 name,
@@ -64,7 +64,7 @@ public record VmSpec(
                 rules);
     }
 
-    /** One that the cluster leaves alone. */
+    /** Creates a spec without a restart policy or placement constraints. */
     public VmSpec(
             String name,
             String base,
@@ -98,7 +98,7 @@ public record VmSpec(
                 Rules.NONE);
     }
 
-    /** One of which snapshots are made only when they are asked for. */
+    /** Creates a spec without scheduled snapshots. */
     public VmSpec(
             String name,
             String base,
@@ -133,10 +133,10 @@ public record VmSpec(
     /**
      * A disk that starts as a copy of an image.
      *
-     * @param sizeMib how large it is to be; null for as large as the image, or as what is in it can use
+     * @param sizeMib the requested size; null for the default, which depends on the image
      */
     public record Disk(String image, boolean readOnly, DiskLimit limit, Integer sizeMib) {
-        /** One of no size in particular. */
+        /** Creates a disk of the default size. */
         public Disk(String image, boolean readOnly, DiskLimit limit) {
             this(image, readOnly, limit, null);
         }
@@ -145,11 +145,11 @@ public record VmSpec(
     /**
      * A network interface.
      *
-     * @param bridge a bridge of the host that it is on, or null to be behind the host's own address
-     * @param mac its address, or null for one that follows from host and VM
-     * @param mtu most bytes of an IP packet
-     * @param limitMbits most megabits a second each way; 0 for no limit
-     * @param ports ports of the host that lead to it
+     * @param bridge the host bridge to attach to, or null for NAT
+     * @param mac the MAC address, or null to derive one from the host and the VM
+     * @param mtu the MTU in bytes
+     * @param limitMbits the bandwidth limit per direction in Mbit/s; 0 for no limit
+     * @param ports published host ports
      */
     public record Network(String bridge, String mac, int mtu, int limitMbits, List<PortForward> ports) {
         public Network {
@@ -157,7 +157,6 @@ public record VmSpec(
         }
     }
 
-    /** The same with another name. */
     VmSpec named(String other) {
         return new VmSpec(
                 other,

@@ -7,10 +7,10 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * The field {@code volumes} of a VM.
+ * The parsed {@code volumes} field of a VM in a deployment file.
  *
- * @param volumes those with a name
- * @param folders those of the host
+ * @param volumes named volumes
+ * @param folders host directories
  */
 record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     private static final int MAX_VOLUMES = 8;
@@ -18,9 +18,9 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
     /**
-     * What is wrong is noted in the reader.
+     * Reads the field. Errors are recorded in the reader.
      *
-     * @param many whether several VMs are made of these fields
+     * @param many whether the entry has a {@code count}
      */
     static VolumeFields read(FieldReader in, boolean many) {
         VolumeFields all = new VolumeFields(new ArrayList<>(), new ArrayList<>());
@@ -38,26 +38,26 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 VolumeMount volume = volume(fields);
                 path = volume.path();
                 if (many && !volume.readOnly()) {
-                    fields.error("readOnly", "with count only readOnly: true: one VM at a time writes to a volume");
+                    fields.error("readOnly", "replicas can share a volume only read-only: set 'readOnly: true', or remove 'count'");
                 }
                 if (!names.add(volume.name()) && !volume.name().isEmpty()) {
-                    fields.error("name", "this VM has the volume " + volume.name() + " already");
+                    fields.error("name", "this VM already mounts volume " + volume.name());
                 }
                 all.volumes.add(volume);
             }
             if (!paths.add(path) && !path.isEmpty()) {
-                fields.error("path", "there is a volume at " + path + " already");
+                fields.error("path", "another volume is already mounted at " + path);
             }
         }
         return all;
     }
 
     private static FolderMount folder(FieldReader fields) {
-        String folder = fields.requiredText("folder", ANY, "a folder of the host");
+        String folder = fields.requiredText("folder", ANY, "the path of a host directory");
         note(fields, "folder", folder.isEmpty() ? "" : FolderMount.wrongFolder(folder));
         if (fields.has("name")) {
             fields.error(
-                    "name", "a volume is a disk with a name or a folder of the host: leave 'name' or 'folder' out");
+                    "name", "set either 'name' (a named volume) or 'folder' (a host directory), not both");
         }
         FolderMount mount = new FolderMount(folder, path(fields), fields.flag("readOnly", false));
         fields.finish();
@@ -65,7 +65,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     }
 
     private static VolumeMount volume(FieldReader fields) {
-        String name = fields.requiredText("name", ANY, "a volume's name");
+        String name = fields.requiredText("name", ANY, "a volume name");
         note(fields, "name", name.isEmpty() ? "" : VolumeMount.wrongName(name));
         boolean replicated = fields.text("durability", "local", DURABILITY, "local or replicated")
                 .equals("replicated");
@@ -78,14 +78,14 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 null,
                 replicated ? true : null);
         if (replicated && volume.readOnly()) {
-            fields.error("durability", "it is for the VM that writes to the volume: leave it out here");
+            fields.error("durability", "does not apply to a read-only mount: set 'durability' on the VM that writes to the volume");
         }
         fields.finish();
         return volume;
     }
 
     private static String path(FieldReader fields) {
-        String path = fields.requiredText("path", ANY, "the folder of the guest that it is mounted at");
+        String path = fields.requiredText("path", ANY, "the mount point in the guest");
         note(fields, "path", path.isEmpty() ? "" : VolumeMount.wrongPath(path));
         return path;
     }

@@ -7,25 +7,26 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * A named volume in a VM: a disk of its host that outlives VMs, mounted in the guest.
+ * The mount of a named volume in a VM. A volume is a persistent disk on one host that outlives VMs.
  *
  * @param name the volume's name
- * @param path the folder of the guest that it is mounted at, absolute and normalized
+ * @param path the mount point in the guest, absolute and normalized
  * @param readOnly whether the guest may only read it
- * @param sizeMib its size in MiB if it is made for this VM; 0 for {@link #DEFAULT_SIZE_MIB}, or what it has
- * @param content the manifest of what is in it when it is made, or null for nothing
- * @param was the name by which the guest knows its disk, where that had another when the guest was saved; else null
- * @param replicated true if what the guest has flushed is on other hosts too; else null
+ * @param sizeMib the size in MiB if the volume is created for this VM; 0 for the existing size or {@link
+ *     #DEFAULT_SIZE_MIB}
+ * @param content the manifest of the initial content, or null for an empty volume
+ * @param was the volume's name when the guest was saved, if it differs; the guest identifies the disk by it
+ * @param replicated true if flushed writes are also stored on other hosts, otherwise null
  */
 public record VolumeMount(
         String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
-    /** What a volume has whose size nobody says. */
+    /** The default size of a volume. */
     public static final int DEFAULT_SIZE_MIB = 10 << 10;
 
-    /** Smaller ones have no room for what ext4 writes down. */
+    /** The minimum size. A smaller volume cannot hold the ext4 metadata. */
     public static final int LEAST_SIZE_MIB = 16;
 
-    /** A worker keeps which blocks are there in memory: 32 bytes a MiB. */
+    /** The maximum size. A worker needs 32 bytes of memory per MiB to track allocated blocks. */
     public static final int MOST_SIZE_MIB = 256 << 10;
 
     private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9_.-]{0,62}");
@@ -33,7 +34,7 @@ public record VolumeMount(
     private static final int MAX_NAME = 63;
     private static final int MAX_PATH = 1024;
 
-    /** What a guest's system is made of, which a volume must not cover. */
+    /** System directories of the guest, which a volume must not cover. */
     private static final List<Path> SYSTEM =
             List.of(Path.of("/proc"), Path.of("/sys"), Path.of("/dev"), Path.of("/run"));
 
@@ -41,35 +42,34 @@ public record VolumeMount(
     private static final int SERIAL_DIGITS = 16;
     private static final int SHORT_DIGITS = 8;
 
-    /** One that is on its host alone. */
+    /** Creates a mount of an unreplicated volume. */
     public VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was) {
         this(name, path, readOnly, sizeMib, content, was, null);
     }
 
-    /** One that begins empty. */
+    /** Creates a mount of a volume that is initially empty. */
     public VolumeMount(String name, String path, boolean readOnly, int sizeMib) {
         this(name, path, readOnly, sizeMib, null, null);
     }
 
-    /** Why a volume cannot have that name, for the user; empty if it can. */
+    /** Returns an error message for an invalid volume name, or an empty string. */
     public static String wrongName(String text) {
         if (text.indexOf('/') > 0 && !text.startsWith(".")) {
-            return "a volume's name has no slash; a folder of the host begins with / or ./";
+            return "a volume name cannot contain a slash; to mount a host directory, start its path with / or ./";
         }
         if (text.startsWith("/") || text.startsWith(".")) {
-            return "that is no volume's name; a folder of the host is 'folder', in place of 'name'";
+            return "this is a path, not a volume name; to mount a host directory, use 'folder' instead of 'name'";
         }
         return NAME.matcher(text).matches()
                 ? ""
-                : "a volume's name is 1 to 63 of a-z, 0-9, '_', '.' and '-', and begins with a letter or digit";
+                : "a volume name must be 1 to 63 characters from a-z, 0-9, '_', '.' and '-', and start with a" + " letter or digit";
     }
 
-    /** Why a volume cannot be mounted there, for the user; empty if it can. */
+    /** Returns an error message for an invalid mount point, or an empty string. */
     public static String wrongPath(String text) {
         return isPath(text)
                 ? ""
-                : "a volume's path is absolute, without '.', '..' and double slashes, and neither / nor /proc, /sys, /dev,"
-                        + " /run or below these";
+                : "a mount point must be an absolute path without '.', '..' or double slashes, and cannot be" + " / or lie in /proc, /sys, /dev or /run";
     }
 
     private static boolean isPath(String text) {
@@ -84,36 +84,38 @@ public record VolumeMount(
                 && SYSTEM.stream().noneMatch(path::startsWith);
     }
 
-    /** Why a volume cannot have that size, for the user; empty if it can. */
+    /** Returns an error message for an invalid volume size, or an empty string. */
     public static String wrongSize(String text) {
         long mib = MemorySize.mib(text).orElse(0);
         return mib >= LEAST_SIZE_MIB && mib <= MOST_SIZE_MIB
                 ? ""
-                : "a volume's size is like 512MiB or 10GiB, from " + LEAST_SIZE_MIB + "MiB to "
-                        + MOST_SIZE_MIB / MIB_PER_GIB + "GiB";
+                : "a volume size must be from " + LEAST_SIZE_MIB + "MiB to " + MOST_SIZE_MIB / MIB_PER_GIB + "GiB, written like 512MiB or 10GiB";
     }
 
-    /** That size in MiB; it must not be wrong. */
+    /** Parses a size that {@link #wrongSize} has accepted, in MiB. */
     public static int sizeMib(String text) {
         return (int) MemorySize.mib(text).orElseThrow();
     }
 
-    /** The same with that size in MiB. */
+    /** Returns a copy with another size in MiB. */
     public VolumeMount sized(int mib) {
         return new VolumeMount(name, path, readOnly, mib, content, was, replicated);
     }
 
-    /** The same that begins with what is in it now. */
+    /** Returns a copy whose initial content is {@code manifest}. */
     public VolumeMount now(String manifest) {
         return new VolumeMount(name, path, readOnly, sizeMib, manifest, was, replicated);
     }
 
-    /** The same as somebody asked for it. */
+    /** Returns the mount as the user requested it, without saved content or a former name. */
     public VolumeMount asWanted() {
         return new VolumeMount(name, path, readOnly, sizeMib, null, null, replicated);
     }
 
-    /** Another volume for another VM; what is only read they can share. */
+    /**
+     * Returns the mount for a clone named {@code vm}. The clone gets its own copy of a writable volume and shares a
+     * read-only one.
+     */
     public VolumeMount of(String vm) {
         if (readOnly) {
             return this;
@@ -131,7 +133,7 @@ public record VolumeMount(
                 replicated);
     }
 
-    /** What the guest knows the disk by: 20 characters, all that virtio has room for. */
+    /** Returns the disk serial number by which the guest finds the volume. It has 20 characters, the virtio limit. */
     public String serial() {
         return "vol-"
                 + Blake3.hash((was == null ? name : was).getBytes(StandardCharsets.UTF_8))

@@ -7,20 +7,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The command that a VM is there for, run by the agent in its guest. What is not given is the image's.
+ * The main command of a VM and its environment, which the guest agent runs. Unset parts come from the image.
  *
- * @param command the program and its arguments; empty for the image's own, or none if it has none
- * @param variables its environment, added to the image's
- * @param folder where it starts, or null
- * @param user name or number of the user it runs as, with :GROUP behind it if need be, or null
- * @param secrets files of the host that the guest finds in {@code /run/secrets}, by the name they have there
- * @param terminal whether it has a terminal
- * @param input whether something may be written to it
- * @param health how to tell whether it does its work, or null
- * @param args what goes behind the command, or behind the image's entry point in place of the image's own arguments; null if
- *     nothing was said of them
- * @param entrypoint of an image: how many words of its command are the entry point, or null for none
- * @param setup what the guest is like beside that, or null
+ * @param command the program and its arguments; empty to use the image's command, if any
+ * @param variables environment variables, added to the image's
+ * @param folder the working directory, or null
+ * @param user the user name or id, optionally followed by :GROUP, or null
+ * @param secrets host files to provide in the guest's {@code /run/secrets}, keyed by their name in the guest
+ * @param terminal whether the command gets a terminal
+ * @param input whether standard input stays open
+ * @param health the health check, or null
+ * @param args arguments appended to the command, or to the image's entry point instead of its default arguments;
+ *     null if unset
+ * @param entrypoint for an image, how many leading elements of the command are the entry point; null for none
+ * @param setup other guest settings, or null
  */
 public record Workload(
         List<String> command,
@@ -34,7 +34,7 @@ public record Workload(
         List<String> args,
         Integer entrypoint,
         GuestSetup setup) {
-    /** What the image says. */
+    /** Takes everything from the image. */
     public static final Workload OF_IMAGE = new Workload(List.of(), Map.of(), null, null, Map.of(), false, false, null);
 
     public Workload {
@@ -44,7 +44,7 @@ public record Workload(
         args = args == null ? null : List.copyOf(args);
     }
 
-    /** One that says no more than that. */
+    /** Creates a workload without separate arguments, an entry point or guest settings. */
     public Workload(
             List<String> command,
             Map<String, String> variables,
@@ -57,7 +57,7 @@ public record Workload(
         this(command, variables, folder, user, secrets, terminal, input, health, null, null, null);
     }
 
-    /** This, with what is not given from the image's. */
+    /** Returns this workload with its unset parts taken from the image's. */
     public Workload over(Workload image) {
         Map<String, String> all = new LinkedHashMap<>(image.variables());
         all.putAll(variables);
@@ -75,7 +75,10 @@ public record Workload(
                 GuestSetup.over(setup, image.setup()));
     }
 
-    /** As containers have it: a command replaces all of the image's, arguments alone leave its entry point. */
+    /**
+     * Follows container rules: a command replaces the image's whole command, while arguments alone keep its entry
+     * point.
+     */
     private List<String> command(Workload image) {
         if (command.isEmpty() && args == null) {
             return image.command();
@@ -88,12 +91,12 @@ public record Workload(
         return all;
     }
 
-    /** The same with these secrets. */
+    /** Returns a copy with other secrets. */
     public Workload withSecrets(Map<String, String> others) {
         return new Workload(command, variables, folder, user, others, terminal, input, health, args, entrypoint, setup);
     }
 
-    /** What its guest is like. */
+    /** Returns the guest settings, never null. */
     public GuestSetup guest() {
         return setup == null ? GuestSetup.NONE : setup;
     }

@@ -4,7 +4,9 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The fields of a VM that tell what runs in its guest. */
+/**
+ * Parses the deployment file fields that make up a {@link Workload}: command, environment, secrets and health check.
+ */
 final class WorkloadFields {
     private static final int MAX_ARGUMENTS = 256;
     private static final int MAX_VARIABLES = 256;
@@ -24,19 +26,19 @@ final class WorkloadFields {
     private static final Pattern PATH = Pattern.compile("/[^\\x00]{0,4000}");
     private static final Pattern USER = Pattern.compile("[A-Za-z0-9_.:-]{1,100}");
 
-    /** A list: what the image's entry point takes. A text: a kernel's command line. */
+    /** As a list, this field holds arguments for the image's entry point. As a string, it is a kernel command line. */
     static final String ARGUMENTS = "args";
 
     private WorkloadFields() {}
 
-    /** What is wrong is noted in the reader. */
+    /** Errors are recorded in the reader. */
     static Workload read(FieldReader in) {
         return new Workload(
                 texts(in, "command"),
-                in.texts("env", MAX_VARIABLES, VARIABLE, TEXT, "a variable is like NAME: text"),
+                in.texts("env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"),
                 in.text("workdir", null, PATH, "an absolute path in the guest"),
-                in.text("user", null, USER, "a user of the guest"),
-                in.texts("secrets", MAX_SECRETS, SECRET, PATH, "a secret is like name: /path/of/a/file/on/the/host"),
+                in.text("user", null, USER, "a user name or id in the guest"),
+                in.texts("secrets", MAX_SECRETS, SECRET, PATH, "expected a secret like 'name: /absolute/path/on/the/host'"),
                 in.flag("tty", false),
                 in.flag("stdin", false),
                 health(in),
@@ -55,12 +57,12 @@ final class WorkloadFields {
         int port = health.wholeNumber("port", 0, 1, MAX_PORT);
         boolean heartbeat = health.flag("heartbeat", false);
         if (command.isEmpty() && !health.has("port") && !heartbeat) {
-            health.error("command", "this field is needed: the program and its arguments; or port, or heartbeat");
+            health.error("command", "missing required field: a health check needs 'command', 'port' or 'heartbeat'");
         } else if (Stream.of(!command.isEmpty(), port > 0, heartbeat)
                         .filter(given -> given)
                         .count()
                 > 1) {
-            health.error(port > 0 ? "port" : "heartbeat", "a check is one of command, port and heartbeat");
+            health.error(port > 0 ? "port" : "heartbeat", "a health check can have only one of 'command', 'port' and 'heartbeat'");
         }
         HealthCheck check = new HealthCheck(
                 command.isEmpty() ? List.of(HealthCheck.BUILT_IN, "--check", Integer.toString(port)) : command,
@@ -72,6 +74,6 @@ final class WorkloadFields {
     }
 
     private static List<String> texts(FieldReader in, String field) {
-        return in.texts(field, MAX_ARGUMENTS, TEXT, "a text of at most " + MAX_TEXT + " characters");
+        return in.texts(field, MAX_ARGUMENTS, TEXT, "a string of at most " + MAX_TEXT + " characters");
     }
 }

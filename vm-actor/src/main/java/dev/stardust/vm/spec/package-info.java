@@ -1,2 +1,5 @@
-/** What a user asks for: {@link dev.stardust.vm.spec.DeploymentSpec} files and the {@link dev.stardust.vm.spec.VmSpec} of each VM. */
+/**
+ * Parses and validates deployment files into a {@link dev.stardust.vm.spec.DeploymentSpec}, with one {@link
+ * dev.stardust.vm.spec.VmSpec} per VM.
+ */
 package dev.stardust.vm.spec;
